@@ -156,7 +156,7 @@ static int try_found(struct core *core, const json_t *found, node_attempt *attem
     json_array_foreach((json_t *)found, i, member)
     {
         struct err why = {0};
-        bool is_self = strcmp(json_str(member, "leader_api_addr", ""), core->options.api_addr) == 0;
+        bool is_self = json_str_is(member, "leader_api_addr", core->options.api_addr);
         if (rc == OK || is_self || may_search(core) != OK)
             continue;
         rc = attempt(core, member, arg, &why);

@@ -2,7 +2,6 @@
 #include "core/node/seal/seal_copies.h"
 
 #include <assert.h>
-#include <string.h>
 
 #include "base/failpoint.h"
 #include "base/json.h"
@@ -65,7 +64,7 @@ static const json_t *copy_at(const json_t *config, size_t i)
 
 static bool has_type(const json_t *copy, const struct seal_type *type)
 {
-    return strcmp(json_str(copy, "type", ""), type->name) == 0;
+    return json_str_is(copy, "type", type->name);
 }
 
 bool seal_copies_have_type(const json_t *config, const struct seal_type *type)
@@ -80,7 +79,7 @@ static const json_t *named_copy(const json_t *config, const struct seal *seal)
 {
     const json_t *copy;
     for (size_t i = 0; (copy = copy_at(config, i)) != NULL; i++)
-        if (has_type(copy, seal->type) && strcmp(json_str(copy, "name", ""), seal->name) == 0)
+        if (has_type(copy, seal->type) && json_str_is(copy, "name", seal->name))
             return copy;
     return NULL;
 }

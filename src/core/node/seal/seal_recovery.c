@@ -136,7 +136,7 @@ int seal_recovery_decrypt(const json_t *config, const unsigned char recovery_key
 static bool is_of_present_key(const json_t *object, const json_t *config)
 {
     const char *mark = json_str(config, "recovery", "");
-    return mark[0] != '\0' && strcmp(json_str(object, "mark", ""), mark) == 0;
+    return mark[0] != '\0' && json_str_is(object, "mark", mark);
 }
 
 bool seal_recovery_opens(const struct core *core, const json_t *config)

@@ -2,8 +2,6 @@
 /* checks.c — whether this node's seals, audit devices and snapshot directories would work after a promotion. */
 #include "core/node/site/checks.h"
 
-#include <string.h>
-
 #include "base/clock.h"
 #include "base/failpoint.h"
 #include "base/log.h"
@@ -47,7 +45,7 @@ static size_t count_broken(struct core *core, const struct seals *seals)
     json_array_foreach(results, i, result)
     {
         for (size_t k = 0; k < seals->n; k++)
-            n += strcmp(json_str(result, "name", ""), seals->all[k].name) == 0 && !json_flag(result, "healthy", true);
+            n += json_str_is(result, "name", seals->all[k].name) && !json_flag(result, "healthy", true);
     }
     json_decref(results);
     return n;

@@ -90,7 +90,7 @@ static void note_heartbeat(struct follower *follower, const json_t *response, in
 
 static int check_response(struct core *core, const struct site_message *response, struct err *err)
 {
-    if (strcmp(json_str(response->head, "result", ""), "diverged") == 0)
+    if (json_str_is(response->head, "result", "diverged"))
         return err_set(err, ERR_CONFLICT,
                        "the primary's history does not include this site's data, which is kept. Promote this site, or "
                        "join the primary again to replace the data");
@@ -222,7 +222,7 @@ static int fetch(struct follower *follower, const struct site_records *records, 
     if (rc != OK)
         return rc;
     const char *digest = json_str(response.head, "digest", NULL);
-    bool needs_copy = strcmp(json_str(response.head, "result", ""), "copy") == 0;
+    bool needs_copy = json_str_is(response.head, "result", "copy");
     rc = needs_copy ? ERR_NOTFOUND : take_entries(follower, records, &response, err);
     bool is_final = rc == OK && site_position_read(json_map_at(response.head, "position")).is_final;
     follower->upstream.confirmed_ms = is_final ? sent_ms : 0;

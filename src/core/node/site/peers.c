@@ -66,7 +66,7 @@ static void update(struct peer *peer, const struct site_call *call, const struct
                                          .skew_ms = json_int(call->head, "skew_ms", 0),
                                          .lag_ms = site_number(call->head, "lag_ms")};
     peer->position = position != NULL ? *position : (struct site_position){0};
-    peer->is_copying = strcmp(json_str(call->head, "kind", ""), "copy") == 0;
+    peer->is_copying = json_str_is(call->head, "kind", "copy");
     peer->data_age_ms = site_number(call->head, "data_age_ms");
     peer->copied_records = site_number(call->head, "copied_records");
     peer->total_records = site_number(call->head, "total_records");

@@ -68,7 +68,7 @@ const char *site_label(const json_t *site, const struct site_map *map, const cha
     json_t *link;
     json_object_foreach(json_map_at(site, "links"), link_id, link)
     {
-        if (strcmp(json_str(link, "site", ""), id) == 0)
+        if (json_str_is(link, "site", id))
             address = site_first_address(link);
     }
     return strcmp(id, map->sites->id) == 0 ? "this site" : address[0] != '\0' ? address : id;

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* role.c — enabling, disabling and demoting a site. */
-#include <string.h>
 
 #include "base/format.h"
 #include "base/log.h"
@@ -51,7 +50,7 @@ static int find_successor(const json_t *site, const char *name, const char **ret
     int n = 0;
     json_object_foreach(json_map_at(site, "links"), link_id, link)
     {
-        if (site_link_is(link, "secondary") && (name[0] == '\0' || strcmp(json_str(link, "name", ""), name) == 0)) {
+        if (site_link_is(link, "secondary") && (name[0] == '\0' || json_str_is(link, "name", name))) {
             *ret_id = json_str(link, "site", "");
             n++;
         }

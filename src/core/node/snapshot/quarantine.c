@@ -6,7 +6,6 @@
  * Each survivor has a file that says so (raft/recovered.h), and the first to become active begins the quarantine. It
  * records its epoch, which is an index of the log, so that the others do not begin another one when they lead later.
  */
-#include <string.h>
 
 #include "base/json.h"
 #include "base/json_text.h"
@@ -89,7 +88,7 @@ static int begin_if_due(struct request *req, void *arg)
     if (rc != OK && rc != ERR_NOTFOUND)
         return rc;
     /* One that was copied from another site has an index of another log. */
-    bool is_own = !recovery->was_promoted || strcmp(json_str(record, "site", ""), recovery->site_id) == 0;
+    bool is_own = !recovery->was_promoted || json_str_is(record, "site", recovery->site_id);
     /* A restore replaces the record, but begins a quarantine of its own. */
     recovery->has_begun = (!is_own || (uint64_t)json_int(record, "epoch", 0) <= recovery->last_index) &&
                           store_restored_index(req->core->store) <= recovery->last_index;

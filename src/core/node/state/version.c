@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "core/node/state/version.h"
 
-#include <string.h>
-
 #include "base/json.h"
 #include "core/context/core.h"
 #include "core/engine/request.h"
@@ -30,7 +28,7 @@ static bool is_known(const json_t *history)
 {
     const json_t *entry;
     size_t i;
-    json_array_foreach(history, i, entry) if (strcmp(json_str(entry, "version", ""), COFFER_VERSION) == 0) return true;
+    json_array_foreach(history, i, entry) if (json_str_is(entry, "version", COFFER_VERSION)) return true;
     return false;
 }
 
