@@ -8,6 +8,7 @@
 
 #include "base/env.h"
 #include "base/secret.h"
+#include "base/str.h"
 #include "cli/client/advice.h"
 #include "cli/client/api.h"
 #include "cli/help/complete.h"
@@ -207,21 +208,12 @@ static int run_in_context(const struct command *command, int argc, char **argv)
     return code;
 }
 
-static bool is_one_of(const char *word, const char *const *words)
-{
-    for (; *words; words++) {
-        if (strcmp(word, *words) == 0)
-            return true;
-    }
-    return false;
-}
-
 /* Whether help is asked for among the options. */
 static bool wants_help(int argc, char **argv)
 {
     static const char *const words[] = {"-h", "-help", "--help", NULL};
     for (int i = 0; i < argc && argv[i][0] == '-' && strcmp(argv[i], "--") != 0; i++) {
-        if (is_one_of(argv[i], words))
+        if (str_is_one_of(argv[i], words))
             return true;
     }
     return false;
@@ -358,7 +350,7 @@ int cli_main(int argc, char **argv, const struct cli_foreign *foreign)
         complete_line(stdout, line, argc > 2 ? argv[2] : NULL, foreign);
         return EXIT_OK;
     }
-    if (argc > 2 && is_one_of(argv[1], help_words))
+    if (argc > 2 && str_is_one_of(argv[1], help_words))
         move_help(argc, argv);
     for (const struct cli_foreign *each = foreign; each != NULL && each->name != NULL; each++) {
         int words = count_words(each->name, argc - 1, argv + 1);
@@ -371,9 +363,9 @@ int cli_main(int argc, char **argv, const struct cli_foreign *foreign)
         help_put_overview(stderr, foreign);
         return EXIT_NO_COMMAND;
     }
-    if (is_one_of(argv[1], version_words))
+    if (str_is_one_of(argv[1], version_words))
         return print_version();
-    if (is_one_of(argv[1], help_words)) {
+    if (str_is_one_of(argv[1], help_words)) {
         help_put_overview(stdout, foreign);
         return EXIT_OK;
     }

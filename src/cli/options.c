@@ -248,12 +248,6 @@ static bool is_taken_anywhere(const struct cli *cli, const char *arg)
     return false;
 }
 
-static const struct option_def *find_written(const struct cli *cli, const char *arg)
-{
-    const char *name = arg + (arg[1] == '-' ? 2 : 1);
-    return find_option(cli->command, name, strcspn(name, "="));
-}
-
 /*
  * One of the command's own options would be taken for data, and the command would run without it. Obeying it is no
  * way out: data from elsewhere could then pass for -address. Too many arguments are refused later, with their count.
@@ -263,11 +257,11 @@ static int check_late_options(const struct cli *cli, struct err *err)
     if (cli->command->args_max != ARGS_ANY && cli->argc > cli->command->args_max)
         return OK;
     for (int i = 0; i < cli->argc; i++)
-        if (is_option(cli->argv[i]) && find_written(cli, cli->argv[i]) != NULL)
+        if (option_named_by(cli->command, cli->argv[i]) != NULL)
             return err_set(
                 err, ERR_INVALID,
                 "Nothing was done. Put -%s directly after \"coffer %s\". If it is meant as data, put -- there.",
-                find_written(cli, cli->argv[i])->name, cli->command->name);
+                option_named_by(cli->command, cli->argv[i])->name, cli->command->name);
     return OK;
 }
 
@@ -298,7 +292,7 @@ static int parse_arguments(struct cli *cli, int argc, char **argv, struct err *e
 /* Whether this option is none of ours, but the first word for another program. */
 static bool is_passed_on(const struct cli *cli, const char *arg)
 {
-    return cli->command->flags & COMMAND_PASSES_ON && find_written(cli, arg) == NULL;
+    return cli->command->flags & COMMAND_PASSES_ON && option_named_by(cli->command, arg) == NULL;
 }
 
 /* What follows "--", or is for another program, is arguments, whatever it looks like. */

@@ -9,6 +9,7 @@
 
 #include "base/duration.h"
 #include "base/env.h"
+#include "base/json_text.h"
 #include "cli/output/output.h"
 #include "http/websocket.h"
 #include "base/secret.h"
@@ -319,9 +320,7 @@ int api_fetch(struct cli *cli, const char *method, const char *path, json_t *que
     struct buf body_text = BUF_INIT;
     int rc;
     if (body != NULL) {
-        char *text = json_format(body);
-        buf_puts(&body_text, text);
-        json_text_free(text);
+        json_put(&body_text, body);
         request.body = &body_text;
     }
     rc = fetch(cli, &request, path, query);

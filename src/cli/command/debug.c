@@ -13,7 +13,7 @@
 #include <zlib.h>
 
 #include "base/clock.h"
-#include "base/duration.h"
+#include "base/text.h"
 #include "http/http.h"
 #include "archive/tar.h"
 #include "cli/client/api.h"
@@ -44,14 +44,9 @@ static const struct target {
 
 static bool is_wanted(struct cli *cli, const char *target)
 {
-    json_t *wanted = option_list(cli, "target"), *name;
-    size_t i;
-    json_array_foreach(wanted, i, name)
-    {
-        if (strcmp(cli_text(name), target) == 0)
-            return true;
-    }
-    return !json_array_size(wanted);
+    json_t *wanted = option_list(cli, "target");
+
+    return json_array_size(wanted) == 0 || json_list_has(wanted, target);
 }
 
 static int check_targets(struct cli *cli)
@@ -74,12 +69,10 @@ static json_t *ask(struct cli *cli, const char *path)
 {
     size_t len = strcspn(path, "?");
     json_t *query = path[len] ? json_object() : NULL, *reply, *entry;
-    char now[40];
     if (query != NULL) /* one parameter, whose value is true */
         json_object_set_new(query, cli_printf(cli, "%.*s", (int)strcspn(path + len + 1, "="), path + len + 1),
                             json_true());
-    clock_format_rfc3339(clock_wall_ns() / SECOND_NS * SECOND_NS, now, sizeof now);
-    entry = json_pack("{s:s}", "time", now);
+    entry = json_pack("{s:o}", "time", text_time(clock_wall_ns() / SECOND_NS * SECOND_NS));
     if (api_call(cli, "GET", cli_printf(cli, "%.*s", (int)len, path), query, NULL, &reply))
         json_object_set_new(entry, "error", json_string(buf_str(&cli->failure)));
     else
@@ -189,9 +182,9 @@ static int write_archive(const char *path, bool is_compressed, const json_t *fil
 /* The option in seconds; 0 when it is not given. */
 static int64_t seconds_of(struct cli *cli, const char *name)
 {
-    const char *text = option_text(cli, name);
-    int64_t ns = 0;
-    return text != NULL && duration_parse_ns(text, &ns) == OK && ns > 0 ? ns / SECOND_NS : 0;
+    int64_t ms = option_duration_ms(cli, name, 0);
+
+    return ms > 0 ? ms / 1000 : 0;
 }
 
 static bool is_compressed(struct cli *cli)

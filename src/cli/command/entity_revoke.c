@@ -43,11 +43,6 @@ struct revocation {
 
 /* ---- Counting ---- */
 
-static bool has_state(const json_t *credential, const char *state)
-{
-    return strcmp(json_str(credential, "state", ""), state) == 0;
-}
-
 /* It may be somebody else's, so no option revokes it. */
 static bool is_uncertain(const json_t *credential)
 {
@@ -65,7 +60,7 @@ static void take_credential(struct revocation *revocation, json_t *credential)
     bool is_target = revocation->has_begun
                          ? json_flag(credential, "revoked", false)
                          : is_held || (option_flag(revocation->cli, "created") && !is_uncertain(credential));
-    if (has_state(credential, "verifying"))
+    if (json_str_is(credential, "state", "verifying"))
         return;
     if (!is_target) {
         if (!is_held) /* else it is new: somebody has enabled the entity again */
@@ -76,7 +71,7 @@ static void take_credential(struct revocation *revocation, json_t *credential)
     json_object_set(revocation->targets, json_str(credential, "id", ""), credential);
     revocation->tally.left++;
     revocation->tally.working += !json_flag(credential, "locked_out", false);
-    revocation->tally.failing += has_state(credential, "failing");
+    revocation->tally.failing += json_str_is(credential, "state", "failing");
 }
 
 /* Takes over the reference. A target that is no longer listed is revoked. */

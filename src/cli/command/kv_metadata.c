@@ -32,18 +32,13 @@ static int compare_numbers(const void *a, const void *b)
 
 static void print_versions(struct cli *cli, const json_t *versions)
 {
-    const char **numbers = arena_alloc(&cli->arena, (json_object_size(versions) + 1) * sizeof *numbers), *number;
-    size_t count = 0;
-    json_t *version;
-    json_object_foreach((json_t *)versions, number, version)
-    {
-        numbers[count++] = number;
-    }
-    qsort(numbers, count, sizeof *numbers, compare_numbers);
-    for (size_t i = 0; i < count; i++) {
+    const char **numbers = text_keys(versions, compare_numbers);
+
+    for (size_t i = 0; numbers[i] != NULL; i++) {
         putchar('\n');
         output_map_block(cli, cli_printf(cli, "Version %s", numbers[i]), json_map_at(versions, numbers[i]));
     }
+    free(numbers);
 }
 
 static int metadata_get(struct cli *cli)

@@ -52,17 +52,12 @@ static void print_facts(struct cli *cli, const json_t *credential)
     output_table(&table);
 }
 
-static bool is_of_type(const json_t *credential, const char *type)
-{
-    return strcmp(json_str(credential, "type", ""), type) == 0;
-}
-
 static void suggest_revoking(struct cli *cli, const json_t *credential)
 {
     const json_t *holder = json_map_at(credential, "holder");
     const char *accessor = json_str(holder, "accessor", "");
     printf("\nTo revoke it:\n\n    %s\n", credential_revoke_command(cli, credential));
-    if (*accessor != '\0' && is_of_type(credential, "lease"))
+    if (*accessor != '\0' && json_str_is(credential, "type", "lease"))
         printf(
             "\nTo revoke its token, with that token's children and leases:\n\n    coffer token revoke%s -accessor %s\n",
             credential_namespace_flag(cli, json_str(holder, "token_namespace", "")),
@@ -97,7 +92,8 @@ static int print_found(struct cli *cli, const json_t *found)
 static bool is_leased_certificate(const json_t *found)
 {
     const json_t *lease = json_array_get(found, 0), *record = json_array_get(found, 1);
-    return json_array_size(found) == 2 && is_of_type(lease, "lease") && is_of_type(record, "certificate") &&
+    return json_array_size(found) == 2 && json_str_is(lease, "type", "lease") &&
+           json_str_is(record, "type", "certificate") &&
            json_equal(json_object_get(lease, "namespace"), json_object_get(record, "namespace")) &&
            json_equal(json_object_get(lease, "mount"), json_object_get(record, "mount"));
 }

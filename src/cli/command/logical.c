@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* read, write, patch, delete, list, scan, unwrap, path-help: any path of the API, as it is. */
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -74,10 +73,8 @@ static int logical_delete(struct cli *cli)
 static json_t *page_query(struct cli *cli)
 {
     json_t *query = json_object();
-    if (option_is_set(cli, "after"))
-        json_object_set_new(query, "after", json_string(option_text(cli, "after")));
-    if (option_is_set(cli, "limit"))
-        json_object_set_new(query, "limit", json_string(cli_printf(cli, "%" PRId64, option_number(cli, "limit", 0))));
+    option_into(cli, "after", query, NULL);
+    option_into(cli, "limit", query, NULL);
     return query;
 }
 

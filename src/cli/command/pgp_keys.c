@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/encoding.h"
+#include "base/text.h"
 #include "crypto/pgp_packets.h"
 #include "cli/data_args.h"
 #include "cli/options.h"
@@ -38,9 +39,7 @@ static bool take_base64(const struct buf *file, struct buf *ret)
 static void put_base64(const struct buf *file, struct buf *ret)
 {
     buf_clear(ret);
-    buf_reserve(ret, BASE64_SIZE(file->len));
-    base64_encode(file->data, file->len, (char *)ret->data);
-    ret->len = BASE64_SIZE(file->len) - 1;
+    text_put_base64(ret, file->data, file->len, false);
 }
 
 /* Whether it begins with a packet that holds a private key (RFC 4880, 4.2 and 4.3). */

@@ -2,21 +2,13 @@
 /* plugin: the catalog of engines, auth methods and database drivers. */
 #include <string.h>
 
+#include "base/str.h"
 #include "cli/client/api.h"
 #include "cli/options.h"
 #include "cli/output/output.h"
 #include "cli/output/secret_reply.h"
 
 static const char *const types[] = {"auth", "database", "secret", NULL};
-
-static bool is_type(const char *word)
-{
-    for (int i = 0; types[i]; i++) {
-        if (strcmp(types[i], word) == 0)
-            return true;
-    }
-    return false;
-}
 
 /* The catalog under the names that clients print; of one type alone, where `type` is not NULL. */
 static json_t *chosen(struct cli *cli, const json_t *data, const char *type)
@@ -62,7 +54,7 @@ static int plugin_list(struct cli *cli)
 {
     const char *type = cli->argc ? cli_trim(cli, cli->argv[0], "") : NULL;
     json_t *secret, *catalog;
-    if (type != NULL && !is_type(type))
+    if (type != NULL && !str_is_one_of(type, types))
         return cli_refuse("Error parsing type: \"%s\" is not a supported plugin type", type);
     if (api_read(cli, "sys/plugins/catalog", NULL, &secret))
         return cli_fail(cli, "Error listing available plugins");
@@ -186,7 +178,7 @@ static int plugin_register(struct cli *cli)
     const char *name = cli_trim(cli, cli->argv[cli->argc - 1], "");
     const char *path = type != NULL ? cli_printf(cli, "%s/%s", type, name) : name;
     json_t *reply;
-    if (type != NULL && !is_type(type))
+    if (type != NULL && !str_is_one_of(type, types))
         return cli_refuse("\"%s\" is not a supported plugin type", type);
     if (option_text(cli, "sha256") == NULL)
         return cli_mistake("SHA256 is required for all plugins, please provide -sha256");
@@ -205,7 +197,7 @@ static int plugin_deregister(struct cli *cli)
     const char *type = cli_trim(cli, cli->argv[0], ""), *name = cli_trim(cli, cli->argv[1], "");
     const char *version = option_text(cli, "version");
     json_t *reply;
-    if (!is_type(type))
+    if (!str_is_one_of(type, types))
         return cli_refuse("\"%s\" is not a supported plugin type", type);
     json_t *query = version != NULL ? json_pack("{s:s}", "version", version) : NULL;
     if (api_call(cli, "DELETE", cli_printf(cli, "sys/plugins/catalog/%s/%s", type, name), query, NULL, &reply))

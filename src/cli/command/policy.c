@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -12,10 +11,7 @@
 
 char *policy_name_argument(struct cli *cli)
 {
-    char *name = cli_trim_path(cli, cli->argv[0]);
-    for (char *at = name; *at; at++)
-        *at = (char)tolower((unsigned char)*at);
-    return name;
+    return arena_lower(&cli->arena, cli_trim_path(cli, cli->argv[0]));
 }
 
 static int policy_list(struct cli *cli)

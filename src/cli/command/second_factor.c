@@ -17,22 +17,17 @@ bool second_factor_is_due(const json_t *secret)
 /* The id of the method, if there is no choice; NULL otherwise. */
 static const char *only_method(const json_t *secret)
 {
-    json_t *constraints = json_map_at(requirement_of(secret), "mfa_constraints"), *constraint;
-    const char *name, *id = NULL;
-    if (json_object_size(constraints) != 1)
+    json_t *constraints = json_map_at(requirement_of(secret), "mfa_constraints");
+    const json_t *any = json_list_at(json_object_iter_value(json_object_iter(constraints)), "any");
+
+    if (json_object_size(constraints) != 1 || json_array_size(any) != 1)
         return NULL;
-    json_object_foreach(constraints, name, constraint)
-    {
-        const json_t *any = json_list_at(constraint, "any");
-        if (json_array_size(any) == 1)
-            id = json_str(json_array_get(any, 0), "id", NULL);
-    }
-    return id;
+    return json_str(json_array_get(any, 0), "id", NULL);
 }
 
 int second_factor(struct cli *cli, json_t **secret)
 {
-    const char *method = second_factor_is_due(*secret) ? only_method(*secret) : NULL, *code;
+    const char *method = only_method(*secret), *code;
     struct err err = {0};
     if (method == NULL || prompt_secret(cli, "Code from your authenticator app (will be hidden): ", &code, &err) != OK)
         return EXIT_OK;

@@ -18,10 +18,8 @@ static int compare_names(const void *a, const void *b)
 const char **text_keys(const json_t *object, int (*compare)(const void *a, const void *b))
 {
     size_t n = 0, size = json_object_size(object);
-    const char **keys = calloc(size + 1, sizeof *keys), *key;
+    const char **keys = must_have(calloc(size + 1, sizeof *keys)), *key;
     json_t *value;
-    if (keys == NULL)
-        abort();
     json_object_foreach((json_t *)object, key, value)
     {
         keys[n++] = key;

@@ -6,6 +6,7 @@
 
 #include "base/env.h"
 #include "base/file.h"
+#include "base/str.h"
 #include "cli/client/api.h"
 #include "cli/client/token_helper.h"
 #include "cli/command/login.h"
@@ -28,11 +29,7 @@ static bool is_secret(const char *name)
 {
     static const char *const names[] = {"secret_id",          "jwt", "password", "token", "aws_secret_access_key",
                                         "aws_security_token", NULL};
-    for (int i = 0; names[i] != NULL; i++) {
-        if (strcmp(name, names[i]) == 0)
-            return true;
-    }
-    return false;
+    return str_is_one_of(name, names);
 }
 
 static int set_parameter(struct cli *cli, json_t *parameters, const char *name, const char *value)
