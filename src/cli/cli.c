@@ -54,6 +54,25 @@ const char *cli_text(const json_t *value)
     return text != NULL ? text : "";
 }
 
+const char *cli_flag_text(const json_t *object, const char *key)
+{
+    return json_flag(object, key, false) ? "true" : "false";
+}
+
+const char *cli_int_text(struct cli *cli, const json_t *object, const char *key)
+{
+    return cli_printf(cli, "%lld", (long long)json_int(object, key, 0));
+}
+
+const char *cli_join(struct cli *cli, const json_t *list, const char *separator)
+{
+    const char *text = "";
+
+    for (size_t i = 0; i < json_array_size(list); i++)
+        text = cli_printf(cli, "%s%s%s", text, i > 0 ? separator : "", cli_text(json_array_get(list, i)));
+    return text;
+}
+
 static void complain(const char *fmt, va_list args)
 {
     /* What was printed before on standard output stands before it on a terminal. */

@@ -56,6 +56,11 @@ int cli_in_scratch_memory(struct cli *cli, int (*fn)(void *arg), void *arg);
 
 /* The text of a value that should be one; "" when it is none. */
 const char *cli_text(const json_t *value);
+/* A member of an object as text; an absent one is "false" or "0". */
+const char *cli_flag_text(const json_t *object, const char *key);
+const char *cli_int_text(struct cli *cli, const json_t *object, const char *key);
+/* The texts of an array, with the separator between them. */
+const char *cli_join(struct cli *cli, const json_t *list, const char *separator);
 
 /* Prints a line to standard error and returns EXIT_LOCAL. */
 int cli_mistake(const char *fmt, ...) PRINTF_LIKE(1, 2);

@@ -47,19 +47,12 @@ static void put_rows(struct cli *cli, const json_t *devices, bool is_detailed, s
     json_t *sorted = cli_keep(cli, text_sorted(devices)), *device;
     const char *path;
     table_init(table, &cli->arena, is_detailed ? 5 : 3);
-    if (is_detailed)
-        table_header(table, "Path", "Type", "Description", "Replication", "Options");
-    else
-        table_header(table, "Path", "Type", "Description");
+    table_header(table, "Path", "Type", "Description", "Replication", "Options");
     json_object_foreach(sorted, path, device)
     {
-        table_cell(table, path);
-        table_cell(table, json_str(device, "type", ""));
-        table_cell(table, json_str(device, "description", ""));
-        if (is_detailed) {
-            table_cell(table, json_flag(device, "local", false) ? "local" : "replicated");
-            table_cell(table, pairs(cli, json_map_at(device, "options")));
-        }
+        table_row(table, path, json_str(device, "type", ""), json_str(device, "description", ""),
+                  json_flag(device, "local", false) ? "local" : "replicated",
+                  pairs(cli, json_map_at(device, "options")));
     }
 }
 

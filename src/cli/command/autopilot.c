@@ -99,7 +99,7 @@ static int autopilot_state(struct cli *cli)
         return cli_refuse("No autopilot state found");
     if (cli->format != FORMAT_TABLE)
         return state_as_value(cli, data);
-    printf("%-32s %s\n", "Healthy:", json_flag(data, "healthy", false) ? "true" : "false");
+    printf("%-32s %s\n", "Healthy:", cli_flag_text(data, "healthy"));
     printf("%-32s %lld\n", "Failure Tolerance:", (long long)json_int(data, "failure_tolerance", 0));
     printf("%-32s %s\n", "Leader:", json_str(data, "leader", ""));
     print_names("Voters", json_list_at(data, "voters"));
@@ -130,8 +130,7 @@ static int autopilot_get_config(struct cli *cli)
     data = json_map_at(secret, "data");
     if (data == NULL)
         return cli_refuse("No autopilot configuration found");
-    table_init(&table, &cli->arena, 2);
-    table_header(&table, "Key", "Value");
+    table_init_key_value(&table, &cli->arena);
     for (size_t i = 0; i < sizeof config_rows / sizeof *config_rows; i++)
         table_row(&table, config_rows[i].title, secret_value(cli, json_object_get(data, config_rows[i].field)));
     return output_table_or_value(cli, &table, data);

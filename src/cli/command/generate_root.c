@@ -52,11 +52,11 @@ static int print_status(struct cli *cli, const json_t *status)
     const char *otp = json_str(status, "otp", ""), *fingerprint = json_str(status, "pgp_fingerprint", "");
     table_init(&table, &cli->arena, 2);
     table_row(&table, "Nonce", json_str(status, "nonce", ""));
-    table_row(&table, "Started", json_flag(status, "started", false) ? "true" : "false");
+    table_row(&table, "Started", cli_flag_text(status, "started"));
     table_row(&table, "Progress",
               cli_printf(cli, "%lld/%lld", (long long)json_int(status, "progress", 0),
                          (long long)json_int(status, "required", 0)));
-    table_row(&table, "Complete", json_flag(status, "complete", false) ? "true" : "false");
+    table_row(&table, "Complete", cli_flag_text(status, "complete"));
     if (*fingerprint)
         table_row(&table, "PGP Fingerprint", fingerprint);
     if (*encoded)
@@ -66,7 +66,7 @@ static int print_status(struct cli *cli, const json_t *status)
                 option_flag(cli, "dr-token") ? "operation" : "root");
         table_row(&table, "OTP", otp);
     }
-    table_row(&table, "OTP Length", cli_printf(cli, "%lld", (long long)json_int(status, "otp_length", 0)));
+    table_row(&table, "OTP Length", cli_int_text(cli, status, "otp_length"));
     return output_table_or_value(cli, &table, status);
 }
 

@@ -11,15 +11,6 @@
 
 #define VALUE_MAX 8192
 
-static const char *names_of(struct cli *cli, const json_t *credential)
-{
-    const json_t *names = json_list_at(credential, "names");
-    const char *text = "";
-    for (size_t i = 0; i < json_array_size(names); i++)
-        text = cli_printf(cli, "%s%s%s", text, i > 0 ? ", " : "", cli_text(json_array_get(names, i)));
-    return text;
-}
-
 static void add_row(struct table *table, const char *key, const char *value)
 {
     if (*value != '\0')
@@ -40,11 +31,10 @@ static void print_facts(struct cli *cli, const json_t *credential)
     static const char *const members[] = {"type",         "id",         "namespace",  "state",
                                           "revoke_error", "issue_time", "expire_time"};
     struct table table;
-    table_init(&table, &cli->arena, 2);
-    table_header(&table, "Key", "Value");
+    table_init_key_value(&table, &cli->arena);
     for (size_t i = 0; i < sizeof members / sizeof members[0]; i++)
         add_row(&table, members[i], json_str(credential, members[i], ""));
-    add_row(&table, "names", names_of(cli, credential));
+    add_row(&table, "names", cli_join(cli, json_list_at(credential, "names"), ", "));
     if (json_map_at(credential, "holder") == NULL && json_map_at(credential, "created_by") == NULL)
         add_row(&table, "holder", "not recorded, or in a parent namespace: see the audit log");
     add_origin(cli, &table, credential, "holder");

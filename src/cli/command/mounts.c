@@ -164,20 +164,15 @@ static const char *ttl_text(struct cli *cli, const json_t *mount, const char *na
     return json_integer_value(value) ? secret_value(cli, value) : "system";
 }
 
-static const char *flag_text(const json_t *object, const char *name)
-{
-    return json_flag(object, name, false) ? "true" : "false";
-}
-
 static void put_detailed_row(struct cli *cli, const struct mount_kind *kind, const char *path, const json_t *mount,
                              struct table *table)
 {
     const json_t *config = json_map_at(mount, "config"), *options = json_map_at(mount, "options");
     table_row(table, path, json_str(mount, "type", ""), json_str(mount, "accessor", ""),
               ttl_text(cli, mount, "default_lease_ttl"), ttl_text(cli, mount, "max_lease_ttl"),
-              kind->is_auth ? json_str(config, "token_type", "") : flag_text(config, "force_no_cache"),
-              json_flag(mount, "local", false) ? "local" : "replicated", flag_text(mount, "seal_wrap"),
-              flag_text(mount, "external_entropy_access"), options != NULL ? secret_value(cli, options) : "map[]",
+              kind->is_auth ? json_str(config, "token_type", "") : cli_flag_text(config, "force_no_cache"),
+              json_flag(mount, "local", false) ? "local" : "replicated", cli_flag_text(mount, "seal_wrap"),
+              cli_flag_text(mount, "external_entropy_access"), options != NULL ? secret_value(cli, options) : "map[]",
               json_str(mount, "description", ""), json_str(mount, "uuid", ""), json_str(mount, "plugin_version", ""),
               json_str(mount, "running_plugin_version", ""), json_str(mount, "running_sha256", ""),
               json_str(mount, "deprecation_status", ""));

@@ -53,8 +53,7 @@ static int print_namespace(struct cli *cli, const json_t *secret)
         output_warnings(secret);
     if (field != NULL)
         return output_field(cli, json_object_get(data, field), field, "secret");
-    table_init(&table, &cli->arena, 2);
-    table_header(&table, "Key", "Value");
+    table_init_key_value(&table, &cli->arena);
     secret_put_map_rows(cli, data, &table);
     return output_table_or_value(cli, &table, data);
 }

@@ -266,7 +266,7 @@ static int operator_members(struct cli *cli)
     json_array_foreach(nodes, i, node)
     {
         table_row(&table, json_str(node, "hostname", ""), json_str(node, "api_address", ""),
-                  json_str(node, "cluster_address", ""), json_flag(node, "active_node", false) ? "true" : "false",
+                  json_str(node, "cluster_address", ""), cli_flag_text(node, "active_node"),
                   json_str(node, "version", ""), json_str(node, "upgrade_version", ""),
                   echo_time(cli, json_str(node, "last_echo", "")));
     }

@@ -35,17 +35,11 @@ static int put_catalog(struct cli *cli, const json_t *catalog, bool is_detailed)
     json_t *item;
     size_t i;
     table_init(&table, &cli->arena, is_detailed ? 4 : 3);
-    if (is_detailed)
-        table_header(&table, "Name", "Type", "Version", "Deprecation Status");
-    else
-        table_header(&table, "Name", "Type", "Version");
+    table_header(&table, "Name", "Type", "Version", "Deprecation Status");
     json_array_foreach(json_list_at(catalog, "details"), i, item)
     {
-        table_cell(&table, json_str(item, "name", ""));
-        table_cell(&table, json_str(item, "type", ""));
-        table_cell(&table, json_str(item, "version", ""));
-        if (is_detailed)
-            table_cell(&table, json_str(item, "deprecation_status", ""));
+        table_row(&table, json_str(item, "name", ""), json_str(item, "type", ""), json_str(item, "version", ""),
+                  json_str(item, "deprecation_status", ""));
     }
     return output_table(&table);
 }
@@ -109,8 +103,7 @@ static int plugin_info(struct cli *cli)
     if (json_is_null(json_object_get(data, "args")))
         json_object_set_new(data, "args", json_array());
     spread_confinement(cli, data);
-    table_init(&table, &cli->arena, 2);
-    table_header(&table, "Key", "Value");
+    table_init_key_value(&table, &cli->arena);
     secret_put_map_rows(cli, data, &table);
     return output_table(&table);
 }
@@ -129,19 +122,6 @@ static json_t *split_list(struct cli *cli, const char *option)
         }
     }
     return list;
-}
-
-/* "[a b]", as clients print a list. */
-static const char *names_of(struct cli *cli, const json_t *list)
-{
-    const char *text = "[";
-    const json_t *one;
-    size_t i;
-    json_array_foreach(list, i, one)
-    {
-        text = cli_printf(cli, "%s%s%s", text, i > 0 ? " " : "", cli_text(one));
-    }
-    return cli_printf(cli, "%s]", text);
 }
 
 /* names: of mounts, or of the plugin. */
@@ -168,7 +148,7 @@ static int plugin_reload(struct cli *cli)
     option_into(cli, "scope", body, NULL);
     if (api_write(cli, "sys/plugins/reload/backend", json_incref(body), &reply))
         return cli_fail(cli, "Error reloading plugin/mounts");
-    return has_mounts ? say_reloaded(cli, reply, "mounts", names_of(cli, option_list(cli, "mounts")))
+    return has_mounts ? say_reloaded(cli, reply, "mounts", secret_value(cli, option_list(cli, "mounts")))
                       : say_reloaded(cli, reply, "plugin", plugin);
 }
 

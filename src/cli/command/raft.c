@@ -75,9 +75,8 @@ static int raft_join(struct cli *cli)
     }
     if (ask_to_join(cli, body, &reply))
         return cli_fail(cli, "Error joining the node to the Raft cluster");
-    table_init(&table, &cli->arena, 2);
-    table_header(&table, "Key", "Value");
-    table_row(&table, "Joined", json_flag(reply, "joined", false) ? "true" : "false");
+    table_init_key_value(&table, &cli->arena);
+    table_row(&table, "Joined", cli_flag_text(reply, "joined"));
     return output_table_or_value(cli, &table, reply);
 }
 
@@ -85,9 +84,9 @@ static int raft_join(struct cli *cli)
 static void add_standing(struct cli *cli, struct table *table, const json_t *server)
 {
     int64_t contact_ms = json_int(server, "last_contact_ms", -1), format = json_int(server, "format", 0);
-    table_cell(table, cli_printf(cli, "%lld", (long long)json_int(server, "behind", 0)));
+    table_cell(table, cli_int_text(cli, server, "behind"));
     table_cell(table, contact_ms < 0 ? "" : cli_printf(cli, "%lld ms", (long long)contact_ms));
-    table_cell(table, json_flag(server, "sealed", false) ? "true" : "false");
+    table_cell(table, cli_flag_text(server, "sealed"));
     table_cell(table, json_str(server, "since", ""));
     table_cell(table, format == 0 ? "" : cli_printf(cli, "%lld", (long long)format));
 }
@@ -99,16 +98,13 @@ static void put_peers(struct cli *cli, const json_t *servers, struct table *tabl
     json_t *server;
     size_t i;
     table_init(table, &cli->arena, tells ? 9 : 4);
-    if (tells)
-        table_header(table, "Node", "Address", "State", "Voter", "Behind", "Last Contact", "Sealed", "Since", "Format");
-    else
-        table_header(table, "Node", "Address", "State", "Voter");
+    table_header(table, "Node", "Address", "State", "Voter", "Behind", "Last Contact", "Sealed", "Since", "Format");
     json_array_foreach((json_t *)servers, i, server)
     {
         table_cell(table, json_str(server, "node_id", ""));
         table_cell(table, json_str(server, "address", ""));
         table_cell(table, json_flag(server, "leader", false) ? "leader" : "follower");
-        table_cell(table, json_flag(server, "voter", false) ? "true" : "false");
+        table_cell(table, cli_flag_text(server, "voter"));
         if (tells)
             add_standing(cli, table, server);
     }

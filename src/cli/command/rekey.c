@@ -46,29 +46,6 @@ static char *path_of(struct cli *cli, const struct target *target, const char *p
     return cli_printf(cli, "%s/%s", target->base, part);
 }
 
-static const char *number(struct cli *cli, const json_t *status, const char *name)
-{
-    return cli_printf(cli, "%lld", (long long)json_int(status, name, 0));
-}
-
-static const char *yes_no(const json_t *status, const char *name)
-{
-    return json_flag(status, name, false) ? "true" : "false";
-}
-
-/* "[a b]". */
-static const char *fingerprints(struct cli *cli, const json_t *status)
-{
-    json_t *item;
-    size_t i;
-    const char *text = "[";
-    json_array_foreach(json_list_at(status, "pgp_fingerprints"), i, item)
-    {
-        text = cli_printf(cli, "%s%s%s", text, i ? " " : "", cli_text(item));
-    }
-    return cli_printf(cli, "%s]", text);
-}
-
 /* OpenBao's own paths answer within an envelope. */
 static int ask(struct cli *cli, const char *method, const char *path, json_t *body, json_t **ret_reply)
 {
@@ -84,21 +61,22 @@ static int print_status(struct cli *cli, const json_t *status)
 {
     struct table table;
     const char *nonce = json_str(status, "verification_nonce", "");
-    table_init(&table, &cli->arena, 2);
-    table_header(&table, "Key", "Value");
+    table_init_key_value(&table, &cli->arena);
     table_row(&table, "Nonce", json_str(status, "nonce", ""));
-    table_row(&table, "Started", yes_no(status, "started"));
+    table_row(&table, "Started", cli_flag_text(status, "started"));
     if (json_flag(status, "started", false)) {
-        table_row(&table, "Progress",
-                  cli_printf(cli, "%s/%s", number(cli, status, "progress"), number(cli, status, "required")));
-        table_row(&table, "New Shares", number(cli, status, "n"));
-        table_row(&table, "New Threshold", number(cli, status, "t"));
-        table_row(&table, "Verification Required", yes_no(status, "verification_required"));
+        table_row(
+            &table, "Progress",
+            cli_printf(cli, "%s/%s", cli_int_text(cli, status, "progress"), cli_int_text(cli, status, "required")));
+        table_row(&table, "New Shares", cli_int_text(cli, status, "n"));
+        table_row(&table, "New Threshold", cli_int_text(cli, status, "t"));
+        table_row(&table, "Verification Required", cli_flag_text(status, "verification_required"));
         if (*nonce)
             table_row(&table, "Verification Nonce", nonce);
         if (json_array_size(json_list_at(status, "pgp_fingerprints"))) {
-            table_row(&table, "PGP Fingerprints", fingerprints(cli, status));
-            table_row(&table, "Backup", yes_no(status, "backup"));
+            table_row(&table, "PGP Fingerprints",
+                      cli_printf(cli, "[%s]", cli_join(cli, json_list_at(status, "pgp_fingerprints"), " ")));
+            table_row(&table, "Backup", cli_flag_text(status, "backup"));
         }
     }
     return output_table_or_value(cli, &table, status);
@@ -107,14 +85,13 @@ static int print_status(struct cli *cli, const json_t *status)
 static int print_verification(struct cli *cli, const json_t *status)
 {
     struct table table;
-    table_init(&table, &cli->arena, 2);
-    table_header(&table, "Key", "Value");
-    table_row(&table, "Started", yes_no(status, "started"));
-    table_row(&table, "New Shares", number(cli, status, "n"));
-    table_row(&table, "New Threshold", number(cli, status, "t"));
+    table_init_key_value(&table, &cli->arena);
+    table_row(&table, "Started", cli_flag_text(status, "started"));
+    table_row(&table, "New Shares", cli_int_text(cli, status, "n"));
+    table_row(&table, "New Threshold", cli_int_text(cli, status, "t"));
     table_row(&table, "Verification Nonce", json_str(status, "nonce", ""));
     table_row(&table, "Verification Progress",
-              cli_printf(cli, "%s/%s", number(cli, status, "progress"), number(cli, status, "t")));
+              cli_printf(cli, "%s/%s", cli_int_text(cli, status, "progress"), cli_int_text(cli, status, "t")));
     return output_table_or_value(cli, &table, status);
 }
 

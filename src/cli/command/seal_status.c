@@ -12,16 +12,6 @@
 
 #define NODES_TIMEOUT_MS 5000
 
-static const char *number(struct cli *cli, const json_t *object, const char *name)
-{
-    return cli_printf(cli, "%" PRId64, json_int(object, name, 0));
-}
-
-static const char *yes_no(const json_t *object, const char *name)
-{
-    return json_flag(object, name, false) ? "true" : "false";
-}
-
 /* A row only for a value that is there. */
 static void put_if_set(struct table *table, const char *title, const char *value)
 {
@@ -48,13 +38,13 @@ static void put_seal_rows(struct cli *cli, const json_t *seal, struct table *tab
     put_if_set(table, "Recovery Seal Type", json_str(seal, "recovery_seal_type", ""));
     put_if_set(table, "Missing Seal", json_str(seal, "missing_seal", ""));
     put_health_rows(cli, json_object_get(seal, "seals"), table);
-    table_row(table, "Initialized", yes_no(seal, "initialized"));
-    table_row(table, "Sealed", yes_no(seal, "sealed"));
-    table_row(table, is_recovery ? "Total Recovery Shares" : "Total Shares", number(cli, seal, "n"));
-    table_row(table, "Threshold", number(cli, seal, "t"));
+    table_row(table, "Initialized", cli_flag_text(seal, "initialized"));
+    table_row(table, "Sealed", cli_flag_text(seal, "sealed"));
+    table_row(table, is_recovery ? "Total Recovery Shares" : "Total Shares", cli_int_text(cli, seal, "n"));
+    table_row(table, "Threshold", cli_int_text(cli, seal, "t"));
     if (json_flag(seal, "sealed", false)) {
         table_row(table, "Unseal Progress",
-                  cli_printf(cli, "%s/%s", number(cli, seal, "progress"), number(cli, seal, "t")));
+                  cli_printf(cli, "%s/%s", cli_int_text(cli, seal, "progress"), cli_int_text(cli, seal, "t")));
         table_row(table, "Unseal Nonce", json_str(seal, "nonce", ""));
     }
 }
@@ -97,7 +87,7 @@ static void put_fault_row(const json_t *status, struct table *table)
 static void put_leader_rows(struct cli *cli, const json_t *status, struct table *table)
 {
     bool is_active = json_flag(status, "is_self", false);
-    table_row(table, "HA Enabled", yes_no(status, "ha_enabled"));
+    table_row(table, "HA Enabled", cli_flag_text(status, "ha_enabled"));
     if (!json_flag(status, "ha_enabled", false) || json_flag(status, "sealed", false))
         return;
     table_row(table, "HA Cluster", json_str(status, "leader_cluster_address", ""));
@@ -107,9 +97,9 @@ static void put_leader_rows(struct cli *cli, const json_t *status, struct table 
     else
         put_if_set(table, "Active Node Address", json_str(status, "leader_address", ""));
     if (json_int(status, "raft_committed_index", 0))
-        table_row(table, "Raft Committed Index", number(cli, status, "raft_committed_index"));
+        table_row(table, "Raft Committed Index", cli_int_text(cli, status, "raft_committed_index"));
     if (json_int(status, "raft_applied_index", 0))
-        table_row(table, "Raft Applied Index", number(cli, status, "raft_applied_index"));
+        table_row(table, "Raft Applied Index", cli_int_text(cli, status, "raft_applied_index"));
 }
 
 static bool is_empty(const json_t *value)
@@ -237,8 +227,7 @@ static int print_status(struct cli *cli, const json_t *status, bool is_server)
     struct table table;
     if (field != NULL)
         return output_field(cli, json_object_get(status, field), field, "the status");
-    table_init(&table, &cli->arena, 2);
-    table_header(&table, "Key", "Value");
+    table_init_key_value(&table, &cli->arena);
     put_seal_rows(cli, status, &table);
     if (is_server)
         put_server_rows(cli, status, &table);

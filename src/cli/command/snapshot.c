@@ -164,8 +164,7 @@ static int snapshot_inspect(struct cli *cli)
         return cli_mistake("%s", err_text(&err));
     meta = cli_keep(cli, json_incref(contents.meta));
     snapshot_contents_close(&contents);
-    table_init(&table, &cli->arena, 2);
-    table_header(&table, "Key", "Value");
+    table_init_key_value(&table, &cli->arena);
     for (i = 0; i < sizeof keys / sizeof *keys; i++)
         add_row(cli, &table, meta, keys[i]);
     if (snapshot_is_foreign(meta))

@@ -121,17 +121,6 @@ static int token_revoke(struct cli *cli)
     return cli_success(cli, "Success! Revoked token (if it existed)");
 }
 
-static void print_joined(const json_t *list)
-{
-    json_t *item;
-    size_t i;
-    json_array_foreach((json_t *)list, i, item)
-    {
-        printf("%s%s", i ? ", " : "", cli_text(item));
-    }
-    putchar('\n');
-}
-
 static int token_capabilities(struct cli *cli)
 {
     const char *path = cli->argv[cli->argc - 1], *asked = "sys/capabilities-self", *named = "token";
@@ -154,7 +143,7 @@ static int token_capabilities(struct cli *cli)
     found = cli_keep(cli, json_list_sorted(found));
     if (cli->format != FORMAT_TABLE)
         return output_value(cli, found);
-    print_joined(found);
+    puts(cli_join(cli, found, ", "));
     return EXIT_OK;
 }
 

@@ -59,8 +59,7 @@ static int whoami(struct cli *cli)
     json_t *facts = cli_keep(cli, describe(cli, json_map_at(secret, "data")));
     if (output_wanted_field(cli) != NULL)
         return output_field(cli, json_object_get(facts, output_wanted_field(cli)), output_wanted_field(cli), "output");
-    table_init(&table, &cli->arena, 2);
-    table_header(&table, "Key", "Value");
+    table_init_key_value(&table, &cli->arena);
     json_object_foreach(facts, key, value)
     {
         table_row(&table, key, secret_value(cli, value));

@@ -132,8 +132,7 @@ int output_secret(struct cli *cli, json_t *secret)
         return output_field(cli, secret_field(cli, secret, field), field, "secret");
     if (cli->format != FORMAT_TABLE)
         return output_value(cli, secret_in_order(cli, secret));
-    table_init(&table, &cli->arena, 2);
-    table_header(&table, "Key", "Value");
+    table_init_key_value(&table, &cli->arena);
     secret_put_rows(cli, secret, &table);
     return table_rows(&table) ? output_table(&table) : EXIT_OK;
 }
@@ -269,8 +268,7 @@ void output_map_block(struct cli *cli, const char *title, const json_t *map)
     {
         width = strlen(key) > width ? strlen(key) : width;
     }
-    table_init(&table, &cli->arena, 2);
-    table_header(&table, "Key", "Value");
+    table_init_key_value(&table, &cli->arena);
     secret_put_map_rows(cli, map, &table);
     /* Four blanks and the word "Value" follow the longest key. */
     text_put_banner(&text, title, width + 4 + strlen("Value"));

@@ -170,7 +170,7 @@ static void put_lease_rows(struct cli *cli, const json_t *secret, struct table *
     }
     table_row(table, "lease_id", lease_id);
     table_row(table, "lease_duration", format_duration(cli, seconds));
-    table_row(table, "lease_renewable", json_flag(secret, "renewable", false) ? "true" : "false");
+    table_row(table, "lease_renewable", cli_flag_text(secret, "renewable"));
 }
 
 static void put_policies_row(const json_t *auth, const char *name, struct table *table)
@@ -194,8 +194,7 @@ static void put_mfa_rows(struct cli *cli, const json_t *requirement, struct tabl
         {
             const char *start = cli_printf(cli, "mfa_constraint_%s_%s", name, json_str(method, "type", ""));
             table_row(table, cli_printf(cli, "%s_id", start), json_str(method, "id", ""));
-            table_row(table, cli_printf(cli, "%s_uses_passcode", start),
-                      json_flag(method, "uses_passcode", false) ? "true" : "false");
+            table_row(table, cli_printf(cli, "%s_uses_passcode", start), cli_flag_text(method, "uses_passcode"));
         }
     }
 }
@@ -208,7 +207,7 @@ static void put_auth_rows(struct cli *cli, const json_t *auth, struct table *tab
     table_row(table, "token", json_str(auth, "client_token", ""));
     table_row(table, "token_accessor", json_str(auth, "accessor", ""));
     table_row(table, "token_duration", seconds ? format_duration(cli, seconds) : "∞");
-    table_row(table, "token_renewable", json_flag(auth, "renewable", false) ? "true" : "false");
+    table_row(table, "token_renewable", cli_flag_text(auth, "renewable"));
     put_policies_row(auth, "token_policies", table);
     put_policies_row(auth, "identity_policies", table);
     put_policies_row(auth, "policies", table);

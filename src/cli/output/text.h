@@ -46,10 +46,13 @@ struct table {
     bool has_header; /* the first row is underlined with dashes */
 };
 
-/* The cells are `columns` texts; they are copied, '?' in the place of what steers a terminal. */
+/* The cells are `columns` texts, and further ones are ignored; they are copied, '?' in the place of what steers a
+ * terminal. */
 void table_init(struct table *table, struct arena *arena, size_t columns);
 void table_header(struct table *table, ...);
 void table_row(struct table *table, ...);
+/* Starts a table of two columns, headed "Key" and "Value". */
+void table_init_key_value(struct table *table, struct arena *arena);
 /* One cell more; every `columns` cells make a row. */
 void table_cell(struct table *table, const char *text);
 size_t table_rows(const struct table *table);

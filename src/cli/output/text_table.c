@@ -64,6 +64,12 @@ void table_header(struct table *table, ...)
     va_end(args);
 }
 
+void table_init_key_value(struct table *table, struct arena *arena)
+{
+    table_init(table, arena, 2);
+    table_header(table, "Key", "Value");
+}
+
 void table_row(struct table *table, ...)
 {
     va_list args;

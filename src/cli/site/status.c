@@ -128,8 +128,7 @@ int operator_site_status(struct cli *cli)
     const char *mode = json_str(status, "mode", "");
     if (*mode == '\0')
         return cli_mistake("The server's response has no replication status");
-    table_init(&table, &cli->arena, 2);
-    table_header(&table, "Key", "Value");
+    table_init_key_value(&table, &cli->arena);
     table_row(&table, "Mode", mode);
     int code = strcmp(mode, "secondary") == 0 ? put_own_state(cli, status, &table)
                                               : put_secondaries(cli, json_list_at(status, "secondaries"), &table);
