@@ -188,12 +188,17 @@ static int upgrade(struct cli *cli, const struct request *request, struct http_r
     return rc;
 }
 
-bool api_reached_secondary(const struct cli *cli)
+bool api_rejected_with(const struct cli *cli, const char *error)
 {
     json_t *reply = cli->status == 400 ? json_read(cli->body.data, cli->body.len) : NULL;
-    bool is_secondary = json_list_has(json_list_at(reply, "errors"), "path disabled in replication DR secondary mode");
+    bool has_error = json_list_has(json_list_at(reply, "errors"), error);
     json_decref(reply);
-    return is_secondary;
+    return has_error;
+}
+
+bool api_reached_secondary(const struct cli *cli)
+{
+    return api_rejected_with(cli, "path disabled in replication DR secondary mode");
 }
 
 /* An open connection or a cached DNS answer would keep leading to the demoted site. */

@@ -53,6 +53,8 @@ struct websocket;
 /* Opens a WebSocket (http/websocket.h), which is the caller's. query is consumed. */
 int api_upgrade(struct cli *cli, const char *path, json_t *query, struct websocket **ret_socket) MUST_CHECK;
 
+/* Whether the last call got status 400, with exactly this among its errors. */
+bool api_rejected_with(const struct cli *cli, const char *error);
 /* Whether a secondary site refused the last call. It has done nothing, and the address may soon lead to a primary. */
 bool api_reached_secondary(const struct cli *cli);
 

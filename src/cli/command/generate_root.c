@@ -5,7 +5,6 @@
 #include "base/encoding.h"
 #include "base/secret.h"
 #include "cli/client/api.h"
-#include "cli/data_args.h"
 #include "cli/command/keys.h"
 #include "cli/options.h"
 #include "cli/output/output.h"
@@ -169,18 +168,10 @@ static int unmix(struct cli *cli, const char *encoded, const char *otp)
 static int decode(struct cli *cli)
 {
     const char *encoded = option_text(cli, "decode");
-    struct buf text = BUF_INIT;
-    struct err err = {0};
     if (!option_is_set(cli, "otp"))
         return cli_mistake("Missing otp: use -otp to supply it");
-    if (strcmp(encoded, "-") == 0) {
-        if (data_args_read_file(cli, "-", &text, &err)) {
-            buf_close(&text);
-            return cli_mistake("Failed to read from stdin: %s", err_text(&err));
-        }
-        encoded = arena_strdup(&cli->arena, buf_str(&text));
-        buf_close(&text);
-    }
+    if (strcmp(encoded, "-") == 0 && keys_read_stdin(cli, &encoded) != EXIT_OK)
+        return EXIT_LOCAL;
     encoded = cli_trim(cli, encoded, "");
     if (!*encoded)
         return cli_mistake("Missing encoded value: use -decode=<string> to supply it");

@@ -8,7 +8,7 @@
 #include "cli/options.h"
 #include "cli/prompt.h"
 
-static int read_stdin(struct cli *cli, const char **ret_key)
+int keys_read_stdin(struct cli *cli, const char **ret_key)
 {
     struct buf text = BUF_INIT;
     struct err err = {0};
@@ -40,7 +40,7 @@ int keys_take_share(struct cli *cli, const json_t *status, const char *kind, jso
         nonce = json_str(status, "nonce", "");
         code = ask(cli, kind, nonce, &key);
     } else if (strcmp(cli->argv[0], "-") == 0) {
-        code = read_stdin(cli, &key);
+        code = keys_read_stdin(cli, &key);
     } else {
         key = cli->argv[0];
     }

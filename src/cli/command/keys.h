@@ -15,5 +15,7 @@ int keys_take_share(struct cli *cli, const json_t *status, const char *kind, jso
 /* The unseal key that stands at this place among the arguments; else it is asked for. What is wrong is printed; returns
  * the exit code. Borrowed. */
 int keys_take_unseal_key(struct cli *cli, int place, const char **ret_key);
+/* All of standard input, owned by the command. Prints its error, and returns an exit code. */
+int keys_read_stdin(struct cli *cli, const char **ret_key);
 
 #endif

@@ -145,7 +145,7 @@ static int kv_get(struct cli *cli)
 
 static int delete_one(struct cli *cli)
 {
-    json_t *versions = kv_versions(cli), *reply;
+    json_t *versions = cli_keep(cli, kv_versions(cli)), *reply;
     struct kv_place place;
     const char *path;
     int rc, code = kv_find_place(cli, &place);
@@ -153,13 +153,11 @@ static int delete_one(struct cli *cli)
         code = cli_mistake("Deleting versions not supported on KV Version 1");
     if (!code)
         code = kv_check_trailing_slash(cli, &place, place.version < 2);
-    if (code) {
-        json_decref(versions);
+    if (code)
         return code;
-    }
     path = kv_path(cli, &place, "data");
     if (versions != NULL)
-        rc = api_write(cli, kv_path(cli, &place, "delete"), json_pack("{s:o}", "versions", versions), &reply);
+        rc = api_write(cli, kv_path(cli, &place, "delete"), json_pack("{s:O}", "versions", versions), &reply);
     else
         rc = api_call(cli, "DELETE", path, NULL, NULL, &reply);
     if (rc)
@@ -181,7 +179,7 @@ static int kv_delete(struct cli *cli)
 /* undelete and destroy: PUT the version numbers to a path of that name. */
 static int change_versions(struct cli *cli, const char *kind, const char *title)
 {
-    json_t *versions = kv_versions(cli), *secret;
+    json_t *versions = cli_keep(cli, kv_versions(cli)), *secret;
     struct kv_place place;
     const char *path;
     int code;
@@ -195,12 +193,10 @@ static int change_versions(struct cli *cli, const char *kind, const char *title)
     if (!code && strcmp(kind, "destroy") == 0)
         code = prompt_confirm(cli, "This destroys %zu of the versions of %s%s.", json_array_size(versions), place.mount,
                               place.key);
-    if (code) {
-        json_decref(versions);
+    if (code)
         return code;
-    }
     path = kv_path(cli, &place, kind);
-    if (api_write(cli, path, json_pack("{s:o}", "versions", versions), &secret))
+    if (api_write(cli, path, json_pack("{s:O}", "versions", versions), &secret))
         return cli_fail(cli, "Error writing data to %s", path);
     return output_secret_or(cli, secret, cli_printf(cli, "Success! Data written to: %s", path));
 }

@@ -8,6 +8,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "base/clock.h"
@@ -247,8 +248,7 @@ static bool has_stalled(const struct watch *watch, bool is_reachable)
 /* As long as the count took: counting a million leases must not keep the server busy all the time. */
 static void pause_after(int64_t took_ms)
 {
-    int64_t ms = took_ms < PAUSE_MS_MIN ? PAUSE_MS_MIN : took_ms > PAUSE_MS_MAX ? PAUSE_MS_MAX : took_ms;
-    usleep((useconds_t)ms * 1000);
+    usleep((useconds_t)MIN(MAX(took_ms, PAUSE_MS_MIN), PAUSE_MS_MAX) * 1000);
 }
 
 static int poll_once(struct watch *watch)

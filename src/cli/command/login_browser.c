@@ -90,14 +90,6 @@ static int wait_for_login(struct cli *cli, const char *mount, int listener, cons
     return code;
 }
 
-static bool has_failed_with(struct cli *cli, const char *error)
-{
-    json_t *answer = cli->status == 400 ? json_read(cli->body.data, cli->body.len) : NULL;
-    bool has = json_list_has(json_list_at(answer, "errors"), error);
-    json_decref(answer);
-    return has;
-}
-
 /* The browser is on another machine. The server ends the polling when the code has expired. */
 static int login_as_device(struct cli *cli, const char *mount, const json_t *data, const char *client_nonce,
                            json_t **ret_secret)
@@ -114,11 +106,11 @@ static int login_as_device(struct cli *cli, const char *mount, const json_t *dat
             OK)
             return *ret_secret != NULL ? EXIT_OK
                                        : cli_refuse("Error authenticating: the server returned an empty response");
-        if (has_failed_with(cli, "slow_down"))
+        if (api_rejected_with(cli, "slow_down"))
             interval_s += SLOW_DOWN_S;
         else if (cli->status >= 500 && ++n_outages <= OUTAGES_MAX)
             interval_s *= 2; /* RFC 8628, 3.5 */
-        else if (!has_failed_with(cli, "authorization_pending"))
+        else if (!api_rejected_with(cli, "authorization_pending"))
             return cli_fail(cli, "Error authenticating");
     }
 }

@@ -124,16 +124,7 @@ static int raft_list_peers(struct cli *cli)
     return output_table(&table);
 }
 
-static int raft_remove_peer(struct cli *cli)
-{
-    json_t *reply;
-    if (api_call(cli, "PUT", "sys/storage/raft/remove-peer", NULL, json_pack("{s:s}", "server_id", cli->argv[0]),
-                 &reply))
-        return cli_fail(cli, "Error removing the peer from raft cluster");
-    return cli_success(cli, "Peer removed successfully!");
-}
-
-static int set_vote(struct cli *cli, const char *path, const char *failure, const char *success)
+static int change_peer(struct cli *cli, const char *path, const char *failure, const char *success)
 {
     json_t *reply;
     if (api_call(cli, "PUT", path, NULL, json_pack("{s:s}", "server_id", cli->argv[0]), &reply))
@@ -141,14 +132,20 @@ static int set_vote(struct cli *cli, const char *path, const char *failure, cons
     return cli_success(cli, "%s", success);
 }
 
+static int raft_remove_peer(struct cli *cli)
+{
+    return change_peer(cli, "sys/storage/raft/remove-peer", "Error removing the peer from raft cluster",
+                       "Peer removed successfully!");
+}
+
 static int raft_promote(struct cli *cli)
 {
-    return set_vote(cli, "sys/storage/raft/promote", "Error promoting server", "Server promoted successfully!");
+    return change_peer(cli, "sys/storage/raft/promote", "Error promoting server", "Server promoted successfully!");
 }
 
 static int raft_demote(struct cli *cli)
 {
-    return set_vote(cli, "sys/storage/raft/demote", "Error demoting server", "Server demoted successfully!");
+    return change_peer(cli, "sys/storage/raft/demote", "Error demoting server", "Server demoted successfully!");
 }
 
 static const struct option_def join_options[] = {

@@ -193,11 +193,6 @@ static const struct option_def revoke_options[] = {
     {0},
 };
 
-static const struct option_def capabilities_options[] = {
-    {"accessor", OPTION_FLAG, "The argument is an accessor, not a token.", NULL, NULL},
-    {0},
-};
-
 const struct command token_commands[] = {
     {"token", NULL, "Manage tokens", "",
      "A token authenticates you. Clients send one with every request.\n\n"
@@ -223,7 +218,7 @@ const struct command token_commands[] = {
     {"token capabilities", token_capabilities, "Show a token's capabilities on a path", "[TOKEN | ACCESSOR] PATH",
      "Prints the capabilities of a token on a path. The default is your own token.\n\n"
      "$ coffer token capabilities aws/creds/my-ec2-role\n",
-     capabilities_options, 1, 2, COMMAND_FORMAT},
+     accessor_option, 1, 2, COMMAND_FORMAT},
     {"print", NULL, "Print values that this program uses", "",
      "Prints values that the next command would use.\n\n"
      "$ coffer print token\n",

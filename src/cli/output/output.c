@@ -180,7 +180,7 @@ static const char **sorted_names(const json_t *list, size_t *ret_count)
 /* The names of all fields that some item of key_info has, as an array of texts. */
 static json_t *info_fields(struct cli *cli, const json_t *key_info)
 {
-    json_t *fields = json_object(), *info, *value;
+    json_t *fields = cli_keep(cli, json_object()), *info, *value;
     const char *key, *field;
     json_object_foreach((json_t *)key_info, key, info)
     {
@@ -189,9 +189,7 @@ static json_t *info_fields(struct cli *cli, const json_t *key_info)
             json_object_set_new(fields, field, json_null());
         }
     }
-    info = text_sorted(fields);
-    json_decref(fields);
-    return cli_keep(cli, info);
+    return cli_keep(cli, text_sorted(fields));
 }
 
 static void put_list_row(struct cli *cli, struct table *table, const char *name, const json_t *fields,
