@@ -2,10 +2,10 @@
 /*
  * envelope.c — the body of an answer: the envelope that clients expect around the data, or the errors.
  */
-#include <string.h>
 
 #include "base/json.h"
 #include "base/json_text.h"
+#include "base/str.h"
 #include "core/pipeline/request_private.h"
 #include "core/records/lease/lease.h"
 
@@ -20,16 +20,13 @@ static void put_data(struct buf *out, struct request *req)
 /* For ROUTE_INJECT: what is in the data stands beside it, too, but for what would take a member's place. */
 static void add_injected(struct buf *out, struct request *req)
 {
-    static const char *const taken[] = {"auth",      "data",       "lease_duration", "lease_id",
-                                        "renewable", "request_id", "warnings",       "wrap_info"};
+    static const char *const taken[] = {"auth",       "data",     "lease_duration", "lease_id", "renewable",
+                                        "request_id", "warnings", "wrap_info",      NULL};
     const char *name;
     json_t *value;
     json_object_foreach(reply_tree(req), name, value)
     {
-        bool is_taken = false;
-        for (size_t i = 0; i < sizeof taken / sizeof taken[0]; i++)
-            is_taken = is_taken || strcmp(taken[i], name) == 0;
-        if (!is_taken)
+        if (!str_is_one_of(name, taken))
             json_add(out, name, value);
     }
 }

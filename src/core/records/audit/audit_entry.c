@@ -10,6 +10,7 @@
 #include "base/json.h"
 #include "base/json_text.h"
 #include "base/secret.h"
+#include "base/str.h"
 #include "core/records/audit/audit_hash.h"
 #include "core/records/lease/lease.h"
 #include "core/records/mount/mount.h"
@@ -120,11 +121,11 @@ static void add_policies(struct buf *out, const struct token *token)
     json_decref(own);
 }
 
-static void add_issue_time(struct buf *out, const struct token *token)
+static void add_time(struct buf *out, const char *name, int64_t time_ns)
 {
-    char issued[40];
-    clock_format_rfc3339(token->created_s * 1000000000, issued, sizeof issued);
-    json_add_text(out, "token_issue_time", issued);
+    char text[40];
+    clock_format_rfc3339(time_ns, text, sizeof text);
+    json_add_text(out, name, text);
 }
 
 /* A token's record, or its creator, and those that created it in turn. */
@@ -168,7 +169,7 @@ static void add_asker(const struct audit_format *format, struct buf *out, const 
     add_policy_results(out, req);
     add_origins(out, "received_by", req->recipient);
     add_number(out, "remaining_uses", token->num_uses);
-    add_issue_time(out, token);
+    add_time(out, "token_issue_time", token->created_s * 1000000000);
     add_value(out, "token_policies", token->policies);
     add_number(out, "token_ttl", token->creation_ttl_s);
     add_text(out, "token_type", token->type);
@@ -263,12 +264,9 @@ static void add_request_data(const struct audit_format *format, struct buf *out,
 /* What lets somebody in is hashed whatever the rule says. */
 static bool is_secret_header(const char *name)
 {
-    static const char *const names[] = {"x-vault-token", "authorization", "proxy-authorization", "cookie",
-                                        "sec-websocket-protocol"};
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
-        if (strcmp(name, names[i]) == 0)
-            return true;
-    return strncmp(name, "x-vault-inline-auth-parameter-", 30) == 0;
+    static const char *const names[] = {"x-vault-token", "authorization",          "proxy-authorization",
+                                        "cookie",        "sec-websocket-protocol", NULL};
+    return str_is_one_of(name, names) || str_starts_with(name, "x-vault-inline-auth-parameter-");
 }
 
 static void add_header(const struct audit_format *format, struct buf *out, const char *name, const json_t *rule,
@@ -413,9 +411,7 @@ static void add_sequence(struct audit_sequence *sequence, struct buf *out)
 
 static void finish(struct buf *out, const char *type)
 {
-    char now[40];
-    clock_format_rfc3339(clock_wall_ns(), now, sizeof now);
-    json_add_text(out, "time", now);
+    add_time(out, "time", clock_wall_ns());
     json_add_text(out, "type", type);
     buf_puts(out, "}\n");
 }

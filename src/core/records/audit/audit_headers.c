@@ -26,16 +26,6 @@ int audit_headers_load(struct request *req, json_t **ret_rules)
     return audit_header_rules_load(req->txn, ret_rules);
 }
 
-static int save(struct request *req, const json_t *rules)
-{
-    return txn_put(req->txn, RULES_PATH, rules);
-}
-
-static const char *lower(struct request *req, const char *name)
-{
-    return arena_lower(&req->arena, name);
-}
-
 int audit_header_set(struct request *req, const char *name, bool is_hashed)
 {
     json_t *rules;
@@ -45,11 +35,11 @@ int audit_header_set(struct request *req, const char *name, bool is_hashed)
     if (rc != OK)
         return rc;
     request_own(req, rules);
-    name = lower(req, name);
+    name = arena_lower(&req->arena, name);
     if (json_object_get(rules, name) == NULL && json_object_size(rules) >= RULES_MAX)
         return fail(req, ERR_INVALID, "no more than %d headers can be logged; delete one first", RULES_MAX);
     json_object_set_new(rules, name, json_pack("{s:b}", "hmac", is_hashed));
-    return save(req, rules);
+    return txn_put(req->txn, RULES_PATH, rules);
 }
 
 int audit_header_remove(struct request *req, const char *name)
@@ -59,5 +49,5 @@ int audit_header_remove(struct request *req, const char *name)
     if (rc != OK)
         return rc;
     request_own(req, rules);
-    return json_object_del(rules, lower(req, name)) == 0 ? save(req, rules) : OK;
+    return json_object_del(rules, arena_lower(&req->arena, name)) == 0 ? txn_put(req->txn, RULES_PATH, rules) : OK;
 }

@@ -8,6 +8,7 @@
 #include "base/json.h"
 #include "base/log.h"
 #include "base/secret.h"
+#include "base/str.h"
 #include "core/records/audit/audit_private.h"
 #include "core/records/audit/audit_writer.h"
 #include "core/context/core_private.h"
@@ -54,12 +55,9 @@ static int save(struct request *req, const json_t *table)
 
 static bool is_bool_text(const json_t *value)
 {
-    static const char *const texts[] = {"true", "false", "1", "0"};
+    static const char *const texts[] = {"true", "false", "1", "0", NULL};
     const char *text = json_string_value(value);
-    for (size_t i = 0; text != NULL && i < sizeof texts / sizeof texts[0]; i++)
-        if (strcmp(text, texts[i]) == 0)
-            return true;
-    return value == NULL || json_is_boolean(value);
+    return text != NULL ? str_is_one_of(text, texts) : value == NULL || json_is_boolean(value);
 }
 
 static int check_format(struct request *req, const char *format)
@@ -198,11 +196,7 @@ static int add_device(struct request *req, json_t *table, const char *path, cons
 
 int audit_enable(struct request *req, const char *path, const json_t *params)
 {
-    json_t *table;
-    int rc = load(req, &table);
-    if (rc == OK)
-        rc = add_device(req, table, path, params);
-    return rc == OK ? save(req, table) : rc;
+    return audit_take_over(req, path, params, NULL);
 }
 
 int audit_take_over(struct request *req, const char *path, const json_t *params, const char *salt)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/json.h"
+#include "base/str.h"
 #include "base/utf8.h"
 #include "core/engine/mount.h"
 #include "core/records/namespace/namespace.h"
@@ -125,11 +126,8 @@ static uint8_t put_paths(struct writer *writer, const struct event_draft *draft,
 
 static bool is_reserved(const char *name)
 {
-    static const char *const names[] = {"path", "data_path", "operation", "modified", "vault_index", "truncated"};
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
-        if (strcmp(name, names[i]) == 0)
-            return true;
-    return false;
+    static const char *const names[] = {"path", "data_path", "operation", "modified", "vault_index", "truncated", NULL};
+    return str_is_one_of(name, names);
 }
 
 static void put_fields(struct writer *writer, const struct event_field *field)

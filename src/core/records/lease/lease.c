@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/json.h"
+#include "base/text.h"
 #include "core/context/core.h"
 #include "core/records/expiry/grace.h"
 #include "core/records/lease/lease_private.h"
@@ -20,16 +21,6 @@ int64_t lease_target_now_s(const struct request *req)
 {
     int64_t clocks_s = request_clock_s(req), cluster_s = core_time_ms(req->core) / 1000;
     return clocks_s > cluster_s ? clocks_s : cluster_s;
-}
-
-static int put(struct request *req, const char *path, const json_t *value)
-{
-    return txn_put(req->txn, path, value);
-}
-
-static int drop(struct request *req, const char *path)
-{
-    return txn_delete(req->txn, path);
 }
 
 /* ---- The record ---- */
@@ -125,7 +116,7 @@ int lease_store(struct request *req, struct lease *lease)
     set_flag(record, "cleanup", lease->needs_cleanup);
     json_object_set_new(record, "error", json_string(error));
     lease->error = json_str(record, "error", "");
-    return put(req, id_path(req, lease->id), record);
+    return txn_put(req->txn, id_path(req, lease->id), record);
 }
 
 const char *lease_queue(struct request *req, const struct lease *lease)
@@ -173,9 +164,9 @@ static int file(struct request *req, struct lease *lease, int64_t when_s)
 static int put_indexes(struct request *req, const struct lease *lease)
 {
     const json_t *id = json_object_get(lease->record, "id");
-    int rc = put(req, pending_path(req, lease), id);
+    int rc = txn_put(req->txn, pending_path(req, lease), id);
     if (rc == OK && *lease->token != '\0')
-        rc = put(req, token_path(req, lease), id);
+        rc = txn_put(req->txn, token_path(req, lease), id);
     bool is_abroad = *lease->token != '\0' && !namespace_are_together(lease->id, lease->token);
     return rc == OK && is_abroad ? lease_note_abroad(req, lease->token, lease->id) : rc;
 }
@@ -209,7 +200,7 @@ int lease_take_over(struct request *req, json_t *record)
 
 int lease_forget_pending(struct request *req, const struct lease *lease)
 {
-    return drop(req, pending_path(req, lease));
+    return txn_delete(req->txn, pending_path(req, lease));
 }
 
 int lease_refile(struct request *req, struct lease *lease, int64_t when_s)
@@ -348,7 +339,7 @@ int lease_renew(struct request *req, struct lease *lease, int64_t increment_s)
 
 int lease_detach(struct request *req, struct lease *lease)
 {
-    int rc = *lease->token != '\0' ? drop(req, token_path(req, lease)) : OK;
+    int rc = *lease->token != '\0' ? txn_delete(req->txn, token_path(req, lease)) : OK;
     json_object_set_new(lease->record, "token", json_string(""));
     lease->token = "";
     return rc;
@@ -377,12 +368,12 @@ int lease_expire_now(struct request *req, struct lease *lease)
 
 int lease_remove(struct request *req, const struct lease *lease)
 {
-    int rc = drop(req, id_path(req, lease->id));
+    int rc = txn_delete(req->txn, id_path(req, lease->id));
     note_quota(req, lease);
     if (rc == OK)
         rc = expiry_unfile(req, lease->filed_s, 'l', lease->uid);
     if (rc == OK && *lease->token != '\0')
-        rc = drop(req, token_path(req, lease));
+        rc = txn_delete(req->txn, token_path(req, lease));
     if (rc == OK)
         rc = lease_forget_failing(req, lease);
     return rc == OK ? lease_forget_pending(req, lease) : rc;
@@ -392,11 +383,7 @@ int lease_remove(struct request *req, const struct lease *lease)
 
 json_t *lease_time_json(int64_t when_s)
 {
-    char text[40];
-    if (when_s <= 0)
-        return json_null();
-    clock_format_rfc3339(clock_ns_of_s(when_s), text, sizeof text);
-    return json_string(text);
+    return when_s > 0 ? text_time(clock_ns_of_s(when_s)) : json_null();
 }
 
 /* One that is being revoked has ended when that was due, however long it is kept to see that nothing is left of it. */

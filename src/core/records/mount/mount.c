@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/json.h"
+#include "base/str.h"
 #include "core/context/core_private.h"
 #include "core/engine/external.h"
 #include "core/records/mount/mount_cache.h"
@@ -62,10 +63,7 @@ const char *mount_listed_path(const struct mount *mount)
 bool mount_is_protected(const char *path)
 {
     static const char *const paths[] = {"audit/", "auth/", "sys/", "cubbyhole/", "identity/", "auth/token/", NULL};
-    for (size_t i = 0; paths[i] != NULL; i++)
-        if (strcmp(path, paths[i]) == 0)
-            return true;
-    return false;
+    return str_is_one_of(path, paths);
 }
 
 static void mount_describe_plugin(const struct mount *mount, json_t *info)

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/json.h"
+#include "base/str.h"
 #include "core/records/mount_admin/mount_move.h"
 #include "core/records/mount_admin/mount_private.h"
 #include "core/records/namespace/namespace.h"
@@ -137,11 +138,6 @@ static json_t *describe(const char *from, const char *to, const json_t *move)
                      json_str(move, "status", ""));
 }
 
-static bool lies_here(const struct request *req, const char *whole_path)
-{
-    return strncmp(whole_path, req->namespace->path, strlen(req->namespace->path)) == 0;
-}
-
 static int describe_shared(struct request *req, const char *id, json_t **ret_info)
 {
     const json_t *move;
@@ -149,7 +145,7 @@ static int describe_shared(struct request *req, const char *id, json_t **ret_inf
     if (rc != OK)
         return rc;
     const char *from = json_str(move, "from", ""), *to = json_str(move, "to", "");
-    if (!lies_here(req, from) && !lies_here(req, to))
+    if (!str_starts_with(from, req->namespace->path) && !str_starts_with(to, req->namespace->path))
         return ERR_NOTFOUND;
     *ret_info = describe(from, to, move);
     return OK;
