@@ -8,7 +8,6 @@
 #include "core/pipeline/pipeline.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/json.h"
 #include "core/context/core_private.h"
@@ -56,7 +55,8 @@ static const struct {
 #undef STEP_ROW
 };
 
-void request_forget(struct request *req)
+/* request_reset(), and the same for what the steps have found. */
+static void request_forget(struct request *req)
 {
     struct pipeline *pipeline = req->pipeline;
     request_reset(req);

@@ -93,9 +93,6 @@ enum step_result step_commit(struct request *req);
 enum step_result step_confirm(struct request *req);
 enum step_result step_respond(struct request *req);
 
-/* request_reset(), and the same for what the steps have found. */
-void request_forget(struct request *req);
-
 /* A new request that has found its namespace and route, or has failed with its rc. path: a whole one. */
 struct request *request_routed(struct core *core, enum operation operation, const char *path);
 

@@ -163,10 +163,11 @@ static void add_policies(json_t *all, const json_t *record)
     }
 }
 
-static int policies_of(struct request *req, const json_t *entity, json_t **ret_policies)
+int holder_record_policies(struct request *req, const json_t *entity, json_t **ret_policies)
 {
     json_t *groups = NULL, *group;
     const char *id;
+    *ret_policies = NULL;
     if (json_array_size(json_list_at(entity, "groups")) + json_array_size(json_list_at(entity, "policies")) == 0)
         return OK;
     json_t *all = json_array();
@@ -181,19 +182,13 @@ static int policies_of(struct request *req, const json_t *entity, json_t **ret_p
     return rc;
 }
 
-int holder_record_policies(struct request *req, const json_t *entity, json_t **ret_policies)
-{
-    *ret_policies = NULL;
-    return policies_of(req, entity, ret_policies);
-}
-
 int holder_policies(struct request *req, const char *entity_id, json_t **ret_policies)
 {
     const json_t *entity;
     *ret_policies = NULL;
     bool may_have_any = entity_id[0] != '\0' && namespace_owns_name(req, entity_id);
     int rc = may_have_any ? holder_find(req, entity_id, &entity) : ERR_NOTFOUND;
-    return rc == ERR_NOTFOUND ? OK : rc != OK ? rc : policies_of(req, entity, ret_policies);
+    return rc == ERR_NOTFOUND ? OK : rc != OK ? rc : holder_record_policies(req, entity, ret_policies);
 }
 
 int holder_rights(struct request *req, const char *entity_id, json_t **ret_policies)
@@ -203,7 +198,7 @@ int holder_rights(struct request *req, const char *entity_id, json_t **ret_polic
     if (entity_id[0] == '\0')
         return OK;
     int rc = check(req, entity_id, &entity);
-    return rc == OK && namespace_owns_name(req, entity_id) ? policies_of(req, entity, ret_policies) : rc;
+    return rc == OK && namespace_owns_name(req, entity_id) ? holder_record_policies(req, entity, ret_policies) : rc;
 }
 
 /* ---- What templates stand for ---- */

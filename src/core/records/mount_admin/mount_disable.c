@@ -27,7 +27,6 @@
 #define WIPE_RECORDS 500 /* of a mount's storage in one transaction */
 
 struct disabling {
-    const char *namespace_id;
     const char *path;
     const char *uuid;
     bool more;
@@ -96,26 +95,21 @@ int mount_revoke_given(struct core *core, uint64_t epoch, const char *namespace_
     return rc;
 }
 
-static int finish_disabling(struct core *core, uint64_t epoch, struct disabling *job, struct err *err)
-{
-    int rc = mount_revoke_given(core, epoch, job->namespace_id, job->path, err);
-    target_disconnect(job->uuid);
-    if (rc == OK && core->options.external != NULL)
-        core->options.external->stop(job->uuid);
-    plugin_drop(job->uuid);
-    for (job->more = true; rc == OK && job->more;)
-        rc = request_run_within(core, epoch, job->namespace_id, wipe_some, job, err);
-    if (rc == OK)
-        rc = request_run_within(core, epoch, job->namespace_id, forget_row, job, err);
-    quotas_follow(core);
-    return rc;
-}
-
 int mount_finish_disabling(struct core *core, uint64_t epoch, const char *namespace_id, const char *path,
                            const char *uuid, struct err *err)
 {
-    struct disabling job = {.namespace_id = namespace_id, .path = path, .uuid = uuid};
-    return finish_disabling(core, epoch, &job, err);
+    struct disabling job = {.path = path, .uuid = uuid};
+    int rc = mount_revoke_given(core, epoch, namespace_id, path, err);
+    target_disconnect(uuid);
+    if (rc == OK && core->options.external != NULL)
+        core->options.external->stop(uuid);
+    plugin_drop(uuid);
+    for (job.more = true; rc == OK && job.more;)
+        rc = request_run_within(core, epoch, namespace_id, wipe_some, &job, err);
+    if (rc == OK)
+        rc = request_run_within(core, epoch, namespace_id, forget_row, &job, err);
+    quotas_follow(core);
+    return rc;
 }
 
 static int say_unfinished(struct request *req, int rc, const struct err *err)
@@ -128,14 +122,13 @@ static int say_unfinished(struct request *req, int rc, const struct err *err)
                 err_text(err));
 }
 
-static int finish_and_warn(struct request *req, struct disabling *job)
+static int finish_and_warn(struct request *req, const char *path, const char *uuid)
 {
     struct err err = {0};
-    int rc = finish_disabling(req->core, req->epoch, job, &err);
+    int rc = mount_finish_disabling(req->core, req->epoch, req->namespace->id, path, uuid, &err);
     if (rc != OK)
         return say_unfinished(req, rc, &err);
-    json_t *warnings =
-        lease_warnings(req, &(struct lease_warning_filter){.prefix = job->path, .since_ms = req->started_ms});
+    json_t *warnings = lease_warnings(req, &(struct lease_warning_filter){.prefix = path, .since_ms = req->started_ms});
     for (size_t i = 0; i < json_array_size(warnings); i++)
         reply_warn_in_header(req, "%s", json_string_value(json_array_get(warnings, i)));
     return OK;
@@ -151,13 +144,13 @@ int mount_disable(struct request *req, enum engine_kind kind, const char *path)
         return fail(req, ERR_INVALID, "token credential backend cannot be disabled");
     if (mount_is_protected(path))
         return fail(req, ERR_INVALID, "cannot unmount \"%s\"", path);
-    struct disabling job = {.namespace_id = req->namespace->id, .path = path};
-    int rc = taint(req, path, &job.uuid);
+    const char *uuid = NULL;
+    int rc = taint(req, path, &uuid);
     if (rc == ERR_NOTFOUND)
         return OK;
     if (rc == OK)
         rc = request_commit(req);
-    return rc == OK ? finish_and_warn(req, &job) : rc;
+    return rc == OK ? finish_and_warn(req, path, uuid) : rc;
 }
 
 /* A mount whose disabling, or moving, was cut short. */

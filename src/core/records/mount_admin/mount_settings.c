@@ -25,7 +25,7 @@ static int refuse_ttl(struct request *req, const char *which, const json_t *valu
         return fail(req, ERR_INVALID,
                     "Field validation failed: error converting input for field \"%s_lease_ttl\": expected a duration",
                     which);
-    const char *text = json_is_string(value) ? json_string_value(value) : "";
+    const char *text = json_string_value(value);
     if (is_new)
         return fail(req, ERR_INVALID, "unable to parse %s TTL of %.64s: time: invalid duration \"%.64s\"", which, text,
                     text);

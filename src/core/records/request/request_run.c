@@ -4,7 +4,6 @@
  * work.
  */
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/budget.h"
 #include "base/clock.h"
@@ -82,10 +81,14 @@ static struct request *internal_request(struct core *core, uint64_t epoch)
     return req;
 }
 
-static void take_error(struct request *req, int rc, struct err *err)
+/* Frees an internal request, after copying its error to err. Returns rc. */
+static int finish(struct request *req, int rc, struct err *err)
 {
     if (rc != OK && err != NULL)
         *err = req->err.code == rc ? req->err : (struct err){.code = rc};
+    request_close(req);
+    free(req);
+    return rc;
 }
 
 /* One try: ERR_CONFLICT asks for another. */
@@ -115,10 +118,7 @@ int request_run_within(struct core *core, uint64_t epoch, const char *namespace_
         request_reset(req);
         req->token = NULL;
     }
-    take_error(req, rc, err);
-    request_close(req);
-    free(req);
-    return rc;
+    return finish(req, rc, err);
 }
 
 int request_run_internal(struct core *core, uint64_t epoch, int (*fn)(struct request *req, void *arg), void *arg,
@@ -157,10 +157,7 @@ int request_run_engine(struct core *core, uint64_t epoch, const char *namespace_
     struct request *req = internal_request(core, epoch);
     req->operation = operation;
     int rc = try_once(req, namespace_id, call_engine, &call);
-    take_error(req, rc, err);
-    request_close(req);
-    free(req);
-    return rc;
+    return finish(req, rc, err);
 }
 
 int request_run_separately(const struct request *req, enum operation operation,
