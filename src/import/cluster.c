@@ -31,7 +31,7 @@ static int report_autopilot(struct import *import)
 static void report_rotation(struct import *import)
 {
     const json_t *config = source_rotation(import->source);
-    int64_t interval_s = import_seconds(json_object_get(config, "Interval"));
+    int64_t interval_s = import_seconds(config, "Interval");
     int64_t operations = json_int(config, "MaxOperations", 0);
     bool is_disabled = json_flag(config, "Disabled", false);
     char interval[40];

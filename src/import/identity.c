@@ -156,14 +156,10 @@ static int put_members(struct request *req, const json_t *group, const json_t *m
 
 static int put_parents(struct request *req, const json_t *group)
 {
-    const json_t *parent;
-    size_t i;
+    const json_t *parents = json_list_at(group, "parents");
     int rc = OK;
-    json_array_foreach(json_list_at(group, "parents"), i, parent)
-    {
-        if (rc == OK)
-            rc = registry_set_add(req, CHILDREN, json_string_value(parent), json_str(group, "id", ""));
-    }
+    for (size_t i = 0; rc == OK && i < json_array_size(parents); i++)
+        rc = registry_set_add(req, CHILDREN, json_string_value(json_array_get(parents, i)), json_str(group, "id", ""));
     return rc;
 }
 
@@ -229,7 +225,7 @@ static void check_aliases(struct import *import, const json_t *record)
 {
     const json_t *aliases = json_list_at(record, "aliases");
     const char *name = json_str(json_map_at(record, "alias"), "name", "");
-    import_check_case(import, arena_join(&import_request(import)->arena, "group-alias/", name, NULL), name);
+    import_check_case(import, import_path(import, "group-alias/", name), name);
     for (size_t i = 0; i < json_array_size(aliases); i++)
         import_check_case(import, "entity-alias", json_str(json_array_get(aliases, i), "name", ""));
 }
@@ -274,8 +270,7 @@ int import_identity(struct import *import)
     if (row == NULL)
         return OK;
     snprintf(base, sizeof base, "logical/%s/", json_str(row, "uuid", ""));
-    import_report_add_place(import->report,
-                            json_str(json_object_get(import->mounts, "identity/"), "place", "identity/"), "identity");
+    import_report_add_place(import->report, json_str(row, "place", "identity/"), "identity");
     rc = import_enter(import, base, row);
     for (size_t i = 0; rc == OK && i < sizeof kinds / sizeof kinds[0]; i++)
         rc = import_each(import, kinds[i].prefix, import_bucket, (void *)&kinds[i]);

@@ -82,6 +82,11 @@ bool import_is_caller(const struct request *req)
     return req->is_internal && req->epoch == 0;
 }
 
+const char *import_path(struct import *import, const char *dir, const char *name)
+{
+    return arena_join(&import_request(import)->arena, dir, name, NULL);
+}
+
 static const char *full_path(struct import *import, const char *path)
 {
     return arena_join(&beside_request(import->beside)->arena, import->root, import->base, path, NULL);
@@ -183,7 +188,7 @@ struct json_visit {
 static int visit_json(struct import *import, const char *name, const struct buf *text, void *arg)
 {
     const struct json_visit *json = arg;
-    json_t *value = read_json(import, arena_join(&import_request(import)->arena, json->prefix, name, NULL), text);
+    json_t *value = read_json(import, import_path(import, json->prefix, name), text);
     int rc = value != NULL ? json->visit(import, name, value, json->arg) : OK;
     json_decref(value);
     return rc;
@@ -219,6 +224,13 @@ int import_put(struct import *import, const char *path, json_t *value)
     return OK;
 }
 
+int import_copy(struct import *import, const char *from, const char *to)
+{
+    json_t *value;
+    int rc = import_get_json(import, from, &value);
+    return rc == OK ? import_put(import, to, value) : rc == ERR_NOTFOUND ? OK : rc;
+}
+
 int import_put_core(struct import *import, const char *path, json_t *value)
 {
     int rc = txn_put(import_request(import)->txn, path, value);
@@ -245,7 +257,7 @@ void import_leave_out(struct import *import, const char *path, const char *reaso
 
 void import_lose_restriction(struct import *import, const char *path, const char *reason, const char *advice)
 {
-    const char *name = arena_join(&import_request(import)->arena, place_of(import), path, NULL);
+    const char *name = import_path(import, place_of(import), path);
     import_report_restriction(import->report, name, reason, advice);
 }
 
@@ -270,8 +282,9 @@ void import_lose_record(struct import *import, const char *path, const char *rea
 
 /* ---- Values ---- */
 
-int64_t import_seconds(const json_t *value)
+int64_t import_seconds(const json_t *record, const char *name)
 {
+    const json_t *value = json_object_get(record, name);
     int64_t seconds = 0;
     if (json_is_integer(value))
         return json_integer_value(value) / NS_PER_S + (json_integer_value(value) % NS_PER_S > 0);
@@ -282,4 +295,9 @@ int64_t import_time_ns(const json_t *value)
 {
     int64_t ns = json_is_string(value) ? clock_parse_rfc3339(json_string_value(value)) : 0;
     return ns > 0 ? ns : 0;
+}
+
+int64_t import_time_s(const json_t *record, const char *name)
+{
+    return (import_time_ns(json_object_get(record, name)) + NS_PER_S - 1) / NS_PER_S;
 }

@@ -83,11 +83,15 @@ void import_drop(struct import *import, const char *prefix);
 /* ---- What this server gets ---- */
 
 struct request *import_request(struct import *import);
+/* dir followed by name, in the arena of that request. */
+const char *import_path(struct import *import, const char *dir, const char *name);
 /* For handlers: whether the request is an import's. It calls no other service, so they skip checks that need one. */
 bool import_is_caller(const struct request *req);
 /* Writes a record of the mount; takes over the value. What cannot be stored here, as of a path that is too long, is
  * reported, and OK. */
 int import_put(struct import *import, const char *path, json_t *value) MUST_CHECK;
+/* The same with a JSON record of the other server, unchanged. OK if there is none. */
+int import_copy(struct import *import, const char *from, const char *to) MUST_CHECK;
 
 /* ---- The report ---- */
 
@@ -117,8 +121,10 @@ void import_check_members(struct import *import, const char *kind, const json_t 
 bool import_is_set(const json_t *value);
 
 /* Of Go: durations are in nanoseconds, or texts such as "1h0m0s". In seconds, rounded up; 0 when it is none. */
-int64_t import_seconds(const json_t *value);
+int64_t import_seconds(const json_t *record, const char *name);
 /* RFC 3339; 0 for Go's zero time, and when it is none. */
 int64_t import_time_ns(const json_t *value);
+/* The same of a member, in whole seconds, never sooner than it was. */
+int64_t import_time_s(const json_t *record, const char *name);
 
 #endif

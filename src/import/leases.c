@@ -16,11 +16,6 @@
 #define NS_PER_S INT64_C(1000000000)
 #define SLACK_S  2 /* times and durations are rounded up */
 
-static int64_t time_s(const json_t *lease, const char *name)
-{
-    return (import_time_ns(json_object_get(lease, name)) + NS_PER_S - 1) / NS_PER_S;
-}
-
 /* What revoking it needs; NULL: that is not known here. */
 static json_t *data_of(struct import *import, const json_t *mount, const json_t *lease, const char **ret_place)
 {
@@ -39,9 +34,9 @@ static json_t *data_of(struct import *import, const json_t *mount, const json_t 
  */
 static bool is_being_revoked(const struct request *req, const json_t *lease)
 {
-    int64_t renewed_s = time_s(lease, "last_renewal_time"), end_s = time_s(lease, "expire_time");
-    int64_t lasted_s = end_s - (renewed_s != 0 ? renewed_s : time_s(lease, "issue_time"));
-    bool is_cut_short = lasted_s + SLACK_S < import_seconds(json_object_get(json_map_at(lease, "secret"), "lease"));
+    int64_t renewed_s = import_time_s(lease, "last_renewal_time"), end_s = import_time_s(lease, "expire_time");
+    int64_t lasted_s = end_s - (renewed_s != 0 ? renewed_s : import_time_s(lease, "issue_time"));
+    bool is_cut_short = lasted_s + SLACK_S < import_seconds(json_map_at(lease, "secret"), "lease");
     bool is_over = end_s != 0 && end_s <= request_time_ns(req) / NS_PER_S + SLACK_S;
     return (is_cut_short && is_over) || import_is_set(json_object_get(lease, "revokeErr"));
 }
@@ -61,13 +56,14 @@ static json_t *new_record(const char *id, const json_t *lease, const json_t *mou
                           const char *place, json_t *data)
 {
     const json_t *secret = json_map_at(lease, "secret");
-    int64_t ttl_s = import_seconds(json_object_get(secret, "lease"));
+    int64_t ttl_s = import_seconds(secret, "lease");
     return json_pack("{s:s, s:s, s:O, s:s, s:i, s:I, s:I, s:I, s:I, s:I, s:I, s:b, s:o}", "id", id, "token", token,
                      "mount", json_object_get(mount, "uuid"), "place", place, "state", LEASE_ACTIVE, "issued",
-                     (json_int_t)time_s(lease, "issue_time"), "expires", (json_int_t)time_s(lease, "expire_time"),
-                     "renewed", (json_int_t)time_s(lease, "last_renewal_time"), "ttl", (json_int_t)ttl_s, "base_ttl",
-                     (json_int_t)ttl_s, "max_ttl", (json_int_t)import_seconds(json_object_get(secret, "max_ttl")),
-                     "renewable", json_flag(secret, "renewable", false), "data", data);
+                     (json_int_t)import_time_s(lease, "issue_time"), "expires",
+                     (json_int_t)import_time_s(lease, "expire_time"), "renewed",
+                     (json_int_t)import_time_s(lease, "last_renewal_time"), "ttl", (json_int_t)ttl_s, "base_ttl",
+                     (json_int_t)ttl_s, "max_ttl", (json_int_t)import_seconds(secret, "max_ttl"), "renewable",
+                     json_flag(secret, "renewable", false), "data", data);
 }
 
 /* Most of "auth" repeats the token's own record, or describes the login that made it. */

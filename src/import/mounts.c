@@ -124,12 +124,11 @@ static int add_lockout(struct import *import, const json_t *row, json_t *own)
     const struct core *core = import_request(import)->core;
     if (lockout == NULL || !lockout_has(core_engine_of_row(core, own)))
         return OK;
-    json_t *given = json_pack("{s:o*, s:o*, s:o*, s:b}", "lockout_threshold",
-                              unless_zero(json_int(lockout, "lockout_threshold", 0)), "lockout_duration",
-                              unless_zero(import_seconds(json_object_get(lockout, "lockout_duration"))),
-                              "lockout_counter_reset_duration",
-                              unless_zero(import_seconds(json_object_get(lockout, "lockout_counter_reset"))),
-                              "lockout_disable", json_flag(lockout, "disable_lockout", false));
+    json_t *given = json_pack(
+        "{s:o*, s:o*, s:o*, s:b}", "lockout_threshold", unless_zero(json_int(lockout, "lockout_threshold", 0)),
+        "lockout_duration", unless_zero(import_seconds(lockout, "lockout_duration")), "lockout_counter_reset_duration",
+        unless_zero(import_seconds(lockout, "lockout_counter_reset")), "lockout_disable",
+        json_flag(lockout, "disable_lockout", false));
     int rc = lockout_tune(import_request(import), given, own);
     json_decref(given);
     return rc;
@@ -137,7 +136,7 @@ static int add_lockout(struct import *import, const json_t *row, json_t *own)
 
 static void set_seconds(const json_t *row, const char *name, json_t *own)
 {
-    int64_t seconds = import_seconds(json_object_get(json_map_at(row, "config"), name));
+    int64_t seconds = import_seconds(json_map_at(row, "config"), name);
     if (seconds > 0)
         json_object_set_new(own, name, json_integer(seconds));
 }
@@ -149,7 +148,7 @@ static void inherit_token_ttls(struct import *import, const json_t *row, json_t 
     if (*import->namespace_path == '\0')
         import->token_config = json_incref(json_map_at(row, "config"));
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
-        int64_t root_s = import_seconds(json_object_get(import->token_config, names[i]));
+        int64_t root_s = import_seconds(import->token_config, names[i]);
         if (root_s > 0 && root_s < json_int(own, names[i], INT64_MAX))
             json_object_set_new(own, names[i], json_integer(root_s));
     }

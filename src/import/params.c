@@ -46,27 +46,28 @@ static json_t *network_texts(const json_t *networks)
 }
 
 /* A new reference, or NULL when it is not given. */
-static json_t *param_of(const json_t *value, enum import_form form)
+static json_t *param_of(const json_t *record, const char *name, enum import_form form)
 {
+    json_t *value = json_object_get(record, name);
     if (form != IMPORT_AS_IS && form != IMPORT_SECONDS_OR_ZERO && !import_is_set(value))
         return NULL;
     if (form == IMPORT_SECONDS || form == IMPORT_SECONDS_OR_ZERO)
-        return json_integer(import_seconds(value));
+        return json_integer(import_seconds(record, name));
     if (form == IMPORT_DURATION_TEXT)
         return duration_text(value);
-    return form == IMPORT_NETWORKS && json_is_array(value) ? network_texts(value) : json_incref((json_t *)value);
+    return form == IMPORT_NETWORKS && json_is_array(value) ? network_texts(value) : json_incref(value);
 }
 
 static void convert(json_t *record, const struct import_param *params)
 {
-    for (; params->there != NULL; params++) {
+    for (; params != NULL && params->there != NULL; params++) {
         json_t *value = json_object_get(record, params->there);
         if (params->form == IMPORT_DROP_DEFAULT) {
             if (strcmp(json_str(record, params->there, ""), params->here) == 0)
                 json_object_del(record, params->there);
             continue;
         }
-        json_t *param = value != NULL && params->here != NULL ? param_of(value, params->form) : NULL;
+        json_t *param = value != NULL && params->here != NULL ? param_of(record, params->there, params->form) : NULL;
         json_object_del(record, params->there);
         if (param != NULL)
             json_object_set_new(record, params->here, param);
@@ -124,14 +125,6 @@ static int call(struct request *req, const char *path)
     return rc == OK ? req->route->handler(req) : rc;
 }
 
-static bool has_field(const struct route *route, const char *name)
-{
-    for (const struct field *field = route->fields; field->name != NULL; field++)
-        if (strcmp(field->name, name) == 0)
-            return true;
-    return false;
-}
-
 /* The kind of a record is its route's path, up to the name: "roles". */
 static void check_parameters(struct import *import, struct request *req)
 {
@@ -141,8 +134,8 @@ static void check_parameters(struct import *import, struct request *req)
     json_t *value;
     json_object_foreach(req->data, name, value)
     {
-        if (import_is_set(value) && json_object_get(req->captures, name) == NULL && !has_field(req->route, name) &&
-            json_object_get(req->fields, name) == NULL)
+        if (import_is_set(value) && json_object_get(req->captures, name) == NULL &&
+            field_find(req->route->fields, name) == NULL && json_object_get(req->fields, name) == NULL)
             import_lose_member(import, kind, name);
     }
 }
@@ -175,7 +168,7 @@ static const char *reason_of(struct request *req, int rc)
     return arena_join(&req->arena, "It is refused here: ", said, NULL);
 }
 
-int import_write(struct import *import, const char *path, json_t *params, bool *ret_done)
+int import_write(struct import *import, const char *path, json_t *params, const char *what, bool *ret_done)
 {
     struct request *req = import_request(import);
     json_t *data = req->data;
@@ -185,6 +178,8 @@ int import_write(struct import *import, const char *path, json_t *params, bool *
         *ret_done = rc == OK;
     if (rc == OK && req->route->fields != NULL)
         check_parameters(import, req);
+    if (rc == OK && what != NULL)
+        import_count(import, what);
     if (is_refusal(rc))
         import_lose_record(import, path, reason_of(req, rc),
                            "Change it on the old server so that it fits, or write it again here.");
@@ -200,13 +195,8 @@ int import_write(struct import *import, const char *path, json_t *params, bool *
 static int import_record(struct import *import, const char *name, json_t *value, void *arg)
 {
     const struct import_records *records = arg;
-    bool done;
     import_params(value, records->params);
-    int rc = import_write(import, arena_join(&import_request(import)->arena, records->here, name, NULL),
-                          json_incref(value), &done);
-    if (rc == OK && done && records->what != NULL)
-        import_count(import, records->what);
-    return rc;
+    return import_write(import, import_path(import, records->here, name), json_incref(value), records->what, NULL);
 }
 
 static int import_one(struct import *import, const struct import_records *record)

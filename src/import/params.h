@@ -49,15 +49,16 @@ json_t *import_own_policies(const json_t *token);
 /*
  * Writes as a client does to a path of the mount. Takes over params. ret_done (or NULL): whether the route took it.
  * What it refuses is reported with its sentence, and OK; so are parameters that are set, and that it does not have.
+ * what (or NULL): passed to import_count() if the route took it.
  */
-int import_write(struct import *import, const char *path, json_t *params, bool *ret_done) MUST_CHECK;
+int import_write(struct import *import, const char *path, json_t *params, const char *what, bool *ret_done) MUST_CHECK;
 
 /* One record, or all below a directory, which ends in a slash. */
 struct import_records {
-    const char *there; /* NULL ends a table */
-    const char *here;  /* the route that they are written to */
-    const struct import_param *params;
-    const char *what; /* for the report: "roles"; NULL: not counted */
+    const char *there;                 /* NULL ends a table */
+    const char *here;                  /* the route that they are written to */
+    const struct import_param *params; /* or NULL */
+    const char *what;                  /* for the report: "roles"; NULL: not counted */
 };
 int import_records(struct import *import, const struct import_records *table) MUST_CHECK;
 

@@ -99,9 +99,9 @@ static int import_rate(struct import *import, const char *name, json_t *row, voi
                          "inheritable");
     json_t *rate = json_plain(json_object_get(row, "rate"));
     json_t *own = json_pack("{s:o, s:I, s:I, s:s, s:b, s:s}", "rate", rate, "interval",
-                            (json_int_t)import_seconds(json_object_get(row, "interval")), "block_interval",
-                            (json_int_t)import_seconds(json_object_get(row, "block_interval")), "path", path,
-                            "inheritable", json_flag(row, "inheritable", false), "role", json_str(row, "role", ""));
+                            (json_int_t)import_seconds(row, "interval"), "block_interval",
+                            (json_int_t)import_seconds(row, "block_interval"), "path", path, "inheritable",
+                            json_flag(row, "inheritable", false), "role", json_str(row, "role", ""));
     if (own != NULL)
         json_object_set_new(json_map_at(quotas, "rate-limit"), name, own);
     import_count(import, "rate limits");
@@ -186,7 +186,7 @@ int import_token_roles(struct import *import)
 static int let_in_again(struct import *import, const char *name, const struct buf *value, void *arg)
 {
     (void)value, (void)arg;
-    import_leave_out(import, arena_join(&import_request(import)->arena, "core/login/lockedUsers/", name, NULL),
+    import_leave_out(import, import_path(import, "core/login/lockedUsers/", name),
                      "Users who were locked out after wrong passwords can log in again.",
                      "Nothing to do: they are locked out again after as many wrong passwords.");
     return OK;

@@ -54,17 +54,6 @@ static void set_origin(struct import *import, const json_t *token, const json_t 
         json_object_set_new(own, "internal", internal);
 }
 
-static int64_t seconds_at(const json_t *record, const char *name)
-{
-    return import_seconds(json_object_get(record, name));
-}
-
-/* In whole seconds, never sooner than it was. */
-static int64_t time_s(const json_t *record, const char *name)
-{
-    return (import_time_ns(json_object_get(record, name)) + NS_PER_S - 1) / NS_PER_S;
-}
-
 /* lease: NULL for one that never ends. */
 static json_t *new_record(struct import *import, const json_t *token, const json_t *lease, const char *parent)
 {
@@ -75,19 +64,19 @@ static json_t *new_record(struct import *import, const json_t *token, const json
     json_t *own =
         json_pack("{s:s, s:s, s:o, s:I, s:I, s:I, s:b}", "accessor", accessor, "path", json_str(token, "path", ""),
                   "policies", policies, "created", (json_int_t)json_int(token, "creation_time", 0), "expires",
-                  (json_int_t)time_s(lease, "expire_time"), "creation_ttl", (json_int_t)seconds_at(token, "ttl"),
-                  "renewable", json_flag(auth, "renewable", false));
+                  (json_int_t)import_time_s(lease, "expire_time"), "creation_ttl",
+                  (json_int_t)import_seconds(token, "ttl"), "renewable", json_flag(auth, "renewable", false));
     set_text(own, "parent", parent);
     set_text(own, "display_name", json_str(token, "display_name", ""));
     set_text(own, "role", json_str(token, "role", ""));
     set_text(own, "entity", json_str(token, "entity_id", ""));
-    set_number(own, "period", seconds_at(token, "period"));
-    set_number(own, "explicit_max_ttl", seconds_at(token, "explicit_max_ttl"));
-    set_number(own, "max_ttl", seconds_at(auth, "max_ttl"));
+    set_number(own, "period", import_seconds(token, "period"));
+    set_number(own, "explicit_max_ttl", import_seconds(token, "explicit_max_ttl"));
+    set_number(own, "max_ttl", import_seconds(auth, "max_ttl"));
     set_number(own, "num_uses", json_int(token, "num_uses", 0));
     set_number(own, "last_renewal", renewed_s);
     if (renewed_s != 0)
-        set_number(own, "renewed_ttl", seconds_at(auth, "lease"));
+        set_number(own, "renewed_ttl", import_seconds(auth, "lease"));
     set_all(own, "meta", json_object_get(token, "meta"));
     set_all(own, "bound_cidrs", json_object_get(token, "bound_cidrs"));
     set_origin(import, token, auth, own);
@@ -172,7 +161,7 @@ static const char *refusal(const json_t *token, const json_t *lease)
 {
     if (json_int(token, "num_uses", 0) < 0)
         return "The token was being revoked.";
-    if (lease == NULL && seconds_at(token, "ttl") > 0)
+    if (lease == NULL && import_seconds(token, "ttl") > 0)
         return "The token had ended.";
     if (json_str(token, "inline_policy", "")[0] != '\0')
         return "The token has a policy of its own in its record, which Coffer does not have.";

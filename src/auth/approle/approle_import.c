@@ -25,16 +25,15 @@ static int import_secret(struct import *import, const char *name, json_t *value,
     }
     json_t *metadata = json_map_at(value, "metadata"), *blocks = json_list_at(value, "cidr_list"),
            *token_blocks = json_list_at(value, "token_cidr_list");
-    json_t *record =
-        json_pack("{s:s, s:I, s:I, s:I, s:I, s:I, s:o, s:o, s:o}", "accessor",
-                  json_str(value, "secret_id_accessor", ""), "num_uses", json_int(value, "secret_id_num_uses", 0),
-                  "ttl", import_seconds(json_object_get(value, "secret_id_ttl")), "created",
-                  import_time_ns(json_object_get(value, "creation_time")), "updated",
-                  import_time_ns(json_object_get(value, "last_updated_time")), "expires",
-                  import_time_ns(json_object_get(value, "expiration_time")), "metadata",
-                  metadata != NULL ? json_incref(metadata) : json_object(), "cidr_list",
-                  blocks != NULL ? json_incref(blocks) : json_array(), "token_bound_cidrs",
-                  token_blocks != NULL ? json_incref(token_blocks) : json_array());
+    json_t *record = json_pack("{s:s, s:I, s:I, s:I, s:I, s:I, s:o, s:o, s:o}", "accessor",
+                               json_str(value, "secret_id_accessor", ""), "num_uses",
+                               json_int(value, "secret_id_num_uses", 0), "ttl", import_seconds(value, "secret_id_ttl"),
+                               "created", import_time_ns(json_object_get(value, "creation_time")), "updated",
+                               import_time_ns(json_object_get(value, "last_updated_time")), "expires",
+                               import_time_ns(json_object_get(value, "expiration_time")), "metadata",
+                               metadata != NULL ? json_incref(metadata) : json_object(), "cidr_list",
+                               blocks != NULL ? json_incref(blocks) : json_array(), "token_bound_cidrs",
+                               token_blocks != NULL ? json_incref(token_blocks) : json_array());
     import_check_members(import, "secret-id", value,
                          "secret_id_accessor secret_id_num_uses secret_id_ttl creation_time last_updated_time "
                          "expiration_time metadata cidr_list token_cidr_list");
@@ -78,11 +77,8 @@ static int import_role(struct import *import, const char *name, json_t *value, v
     bool done, is_local = strcmp(json_str(value, "secret_id_prefix", ""), "secret_id_local/") == 0;
     import_params(value, params);
     json_object_set_new(value, "local_secret_ids", json_boolean(is_local));
-    int rc = import_write(import, arena_join(&req->arena, "role/", name, NULL), json_incref(value), &done);
-    if (rc != OK || !done)
-        return rc;
-    import_count(import, "roles");
-    return keep_key(import, arena_lower(&req->arena, name), key, owners);
+    int rc = import_write(import, arena_join(&req->arena, "role/", name, NULL), json_incref(value), "roles", &done);
+    return rc == OK && done ? keep_key(import, arena_lower(&req->arena, name), key, owners) : rc;
 }
 
 /* What renewing a token asks for. */

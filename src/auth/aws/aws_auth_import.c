@@ -18,10 +18,9 @@ static const struct import_param role_params[] = {
 };
 static const struct import_param client_params[] = {
     {"allowed_sts_header_values", "allowed_sts_header_values", IMPORT_IF_SET}, {0}};
-static const struct import_param no_params[] = {{0}};
 
 static const struct import_records settings[] = {{"config/client", "config/client", client_params, NULL},
-                                                 {"config/sts/", "config/sts/", no_params, "other accounts"},
+                                                 {"config/sts/", "config/sts/", NULL, "other accounts"},
                                                  {0}};
 
 /* {"auth_metadata": [...]}, or null there for the default. */
@@ -42,7 +41,7 @@ static int import_identity_config(struct import *import)
         return rc == ERR_NOTFOUND ? OK : rc;
     take_metadata(import, identity, "iam_auth_metadata_handler", "iam_metadata");
     take_metadata(import, identity, "ec2_auth_metadata_handler", "ec2_metadata");
-    return import_write(import, "config/identity", identity, NULL);
+    return import_write(import, "config/identity", identity, NULL, NULL);
 }
 
 /* What it is bound to was found out there: AWS is not asked again. */
@@ -68,11 +67,8 @@ static int import_role(struct import *import, const char *name, json_t *value, v
     (void)arg;
     import_params(params, role_params);
     json_object_set_new(params, "resolve_aws_unique_ids", json_false());
-    int rc = import_write(import, arena_join(&import_request(import)->arena, "role/", name, NULL), params, &done);
-    if (rc != OK || !done)
-        return rc;
-    import_count(import, "roles");
-    return bind(import, name, value);
+    int rc = import_write(import, import_path(import, "role/", name), params, "roles", &done);
+    return rc == OK && done ? bind(import, name, value) : rc;
 }
 
 /* What renewing a token asks for. The metadata names the caller only if iam_metadata says so. */

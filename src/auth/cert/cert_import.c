@@ -33,10 +33,9 @@ static const struct import_param entry_params[] = {
     {"OcspQueryAllServers", "ocsp_query_all_servers", IMPORT_IF_SET},
     {0},
 };
-static const struct import_param no_params[] = {{0}};
 
 static const struct import_records records[] = {
-    {"config", "config", no_params, NULL}, {"cert/", "certs/", entry_params, "entries"}, {0}};
+    {"config", "config", NULL, NULL}, {"cert/", "certs/", entry_params, "entries"}, {0}};
 
 /* Both servers keep only the serial numbers, in decimal. */
 static int import_list(struct import *import, const char *name, json_t *value, void *arg)

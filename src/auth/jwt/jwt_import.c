@@ -3,7 +3,6 @@
 #include "auth/jwt/jwt_private.h"
 #include "import/import.h"
 #include "base/json.h"
-#include "core/engine/request.h"
 #include "import/params.h"
 
 static const struct import_param config_params[] = {
@@ -37,8 +36,8 @@ static const struct import_records records[] = {
 static int leave_out_cel(struct import *import, const char *name, const struct buf *value, void *arg)
 {
     (void)value, (void)arg;
-    import_leave_out(import, arena_join(&import_request(import)->arena, "cel/role/", name, NULL),
-                     "Coffer has no roles with CEL expressions.", "Write an ordinary role with bound_claims.");
+    import_leave_out(import, import_path(import, "cel/role/", name), "Coffer has no roles with CEL expressions.",
+                     "Write an ordinary role with bound_claims.");
     return OK;
 }
 

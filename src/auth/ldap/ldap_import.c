@@ -39,7 +39,7 @@ static json_t *import_login(const json_t *token, const json_t *auth)
 static int check_name(struct import *import, const char *name, const struct buf *value, void *route)
 {
     (void)value;
-    import_check_case(import, arena_join(&import_request(import)->arena, (const char *)route, name, NULL), name);
+    import_check_case(import, import_path(import, route, name), name);
     return OK;
 }
 

@@ -5,7 +5,6 @@
 #include "base/text.h"
 #include "import/import.h"
 #include "base/json.h"
-#include "core/engine/request.h"
 #include "import/params.h"
 
 static int import_user(struct import *import, const char *name, json_t *value, void *arg)
@@ -20,18 +19,13 @@ static int import_user(struct import *import, const char *name, json_t *value, v
         {0},
     };
     struct buf hash = BUF_INIT;
-    bool done;
     (void)arg;
     if (!text_bytes(json_str(value, "PasswordHash", ""), &hash))
         buf_puts(&hash, "");
     import_params(value, params);
     json_object_set_new(value, "password_hash", json_stringn(buf_str(&hash), hash.len));
     buf_close(&hash);
-    int rc = import_write(import, arena_join(&import_request(import)->arena, "users/", name, NULL), json_incref(value),
-                          &done);
-    if (rc == OK && done)
-        import_count(import, "users");
-    return rc;
+    return import_write(import, import_path(import, "users/", name), json_incref(value), "users", NULL);
 }
 
 /* What renewing a token asks for. */

@@ -2,7 +2,6 @@
 /* aws_import.c — settings and roles of Vault, and of OpenBao with the plugin for AWS. */
 #include "import/import.h"
 #include "base/json.h"
-#include "core/engine/request.h"
 #include "import/params.h"
 #include "secrets/aws/aws_private.h"
 
@@ -35,9 +34,8 @@ static int import_role(struct import *import, const char *name, json_t *value, v
         {"permissions_boundary_arn", "permissions_boundary_arn", IMPORT_IF_SET},
         {"version", NULL, IMPORT_AS_IS},
         {0}};
-    const char *path = arena_join(&import_request(import)->arena, "roles/", name, NULL);
+    const char *path = import_path(import, "roles/", name);
     json_t *types = json_list_at(value, "credential_types");
-    bool done;
     (void)arg;
     if (json_array_size(types) > 0)
         json_object_set(value, "credential_type", json_array_get(types, 0));
@@ -45,16 +43,13 @@ static int import_role(struct import *import, const char *name, json_t *value, v
         import_leave_out(import, path, "A role creates one type of credentials here: only its first type comes.",
                          "Write another role for the other types.");
     import_params(value, params);
-    int rc = import_write(import, path, json_incref(value), &done);
-    if (rc == OK && done)
-        import_count(import, "roles");
-    return rc;
+    return import_write(import, path, json_incref(value), "roles", NULL);
 }
 
 static int leave_out_static(struct import *import, const char *name, const struct buf *value, void *arg)
 {
     (void)value, (void)arg;
-    import_leave_out(import, arena_join(&import_request(import)->arena, "static-roles/", name, NULL),
+    import_leave_out(import, import_path(import, "static-roles/", name),
                      "Static roles are not imported: their access keys stay valid, and are no longer rotated.",
                      "Create the role again here, and delete the old access key in AWS.");
     return OK;

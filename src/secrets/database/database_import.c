@@ -12,11 +12,6 @@
 #include "secrets/database/database_private.h"
 #include "secrets/database/key_pair.h"
 
-static const char *path_of(struct import *import, const char *dir, const char *name)
-{
-    return arena_join(&import_request(import)->arena, dir, name, NULL);
-}
-
 static int import_connection(struct import *import, const char *name, json_t *value, void *arg)
 {
     static const struct import_param params[] = {
@@ -26,16 +21,12 @@ static int import_connection(struct import *import, const char *name, json_t *va
         {0},
     };
     json_t *details = json_incref(json_map_at(value, "connection_details"));
-    bool done;
     (void)arg;
     import_params(value, params);
     json_object_update(value, details);
     json_decref(details);
     json_object_set_new(value, "verify_connection", json_false());
-    int rc = import_write(import, path_of(import, "config/", name), json_incref(value), &done);
-    if (rc == OK && done)
-        import_count(import, "connections");
-    return rc;
+    return import_write(import, import_path(import, "config/", name), json_incref(value), "connections", NULL);
 }
 
 /* By its number there; NULL for client certificates. */
@@ -76,20 +67,16 @@ static json_t *role_params(const json_t *value)
 
 static int import_role(struct import *import, const char *name, json_t *value, void *arg)
 {
-    const char *path = path_of(import, "roles/", name);
-    bool done;
+    const char *path = import_path(import, "roles/", name);
     (void)arg;
     if (!has_known_type(import, path, value))
         return OK;
     import_check_members(import, "roles", value,
                          "name db_name statements default_ttl max_ttl credential_type credential_config");
     json_t *params = role_params(value);
-    json_object_set_new(params, "default_ttl", json_integer(import_seconds(json_object_get(value, "default_ttl"))));
-    json_object_set_new(params, "max_ttl", json_integer(import_seconds(json_object_get(value, "max_ttl"))));
-    int rc = import_write(import, path, params, &done);
-    if (rc == OK && done)
-        import_count(import, "roles");
-    return rc;
+    json_object_set_new(params, "default_ttl", json_integer(import_seconds(value, "default_ttl")));
+    json_object_set_new(params, "max_ttl", json_integer(import_seconds(value, "max_ttl")));
+    return import_write(import, path, params, "roles", NULL);
 }
 
 static void take_private_key(json_t *account)
@@ -114,7 +101,7 @@ static int import_static_role(struct import *import, const char *name, json_t *v
     };
     json_t *account = json_map_at(value, "static_account");
     (void)arg;
-    if (!has_known_type(import, path_of(import, "static-roles/", name), value))
+    if (!has_known_type(import, import_path(import, "static-roles/", name), value))
         return OK;
     import_check_members(import, "static-roles", value,
                          "name db_name statements static_account credential_type credential_config");

@@ -17,7 +17,7 @@
 
 static json_t *seconds(const json_t *record, const char *name)
 {
-    return json_integer(import_seconds(json_object_get(record, name)));
+    return json_integer(import_seconds(record, name));
 }
 
 static json_t *list(const json_t *record, const char *name)
@@ -28,7 +28,7 @@ static json_t *list(const json_t *record, const char *name)
 
 static int put(struct import *import, const char *dir, const char *name, json_t *own)
 {
-    return import_put(import, arena_join(&import_request(import)->arena, dir, name, NULL), own);
+    return import_put(import, import_path(import, dir, name), own);
 }
 
 /* ---- Identity tokens ---- */
@@ -53,15 +53,11 @@ static int add_known(struct import *import, const json_t *ring_item, int64_t for
 
 static int import_key(struct import *import, const char *name, json_t *key, void *arg)
 {
-    json_t *known = json_array(), *item;
-    size_t i;
+    json_t *known = json_array(), *ring = json_list_at(key, "key_ring");
     int rc = OK;
     (void)arg;
-    json_array_foreach(json_list_at(key, "key_ring"), i, item)
-    {
-        if (rc == OK)
-            rc = add_known(import, item, import_seconds(json_object_get(key, "verification_ttl")), known);
-    }
+    for (size_t i = 0; rc == OK && i < json_array_size(ring); i++)
+        rc = add_known(import, json_array_get(ring, i), import_seconds(key, "verification_ttl"), known);
     import_check_members(import, "oidc/key", key,
                          "signing_algorithm verification_ttl rotation_period key_ring signing_key next_signing_key "
                          "next_rotation allowed_client_ids");

@@ -14,7 +14,6 @@
 #include "base/encoding.h"
 #include "base/json.h"
 #include "base/secret.h"
-#include "core/engine/request.h"
 #include "import/import.h"
 #include "secrets/kv/kv_private.h"
 #include "import/fields.h"
@@ -66,7 +65,7 @@ struct backend {
 
 static void put_limits(const json_t *from, json_t *to)
 {
-    int64_t after_s = import_seconds(json_object_get(from, "delete_after"));
+    int64_t after_s = import_seconds(from, "delete_after");
     const struct kv_limits limits = {
         .max_versions = json_int(from, "max_versions", 0),
         .cas_required = json_flag(from, "cas_required", false),
@@ -187,7 +186,7 @@ static int import_key(struct import *import, const char *name, const struct buf 
     import_check_fields(import, "metadata", value->data, value->len, key_rows, attributions);
     import_count(import, "secrets");
     int rc = import_versions(import, arg, key, own);
-    const char *own_path = arena_join(&import_request(import)->arena, "meta/", path, NULL);
+    const char *own_path = import_path(import, "meta/", path);
     json_decref(key);
     if (rc == OK)
         return import_put(import, own_path, own);
@@ -201,7 +200,7 @@ static int import_v1(struct import *import, const char *name, json_t *value, voi
 {
     (void)arg;
     import_count(import, "secrets");
-    return import_put(import, arena_join(&import_request(import)->arena, "v1/", name, NULL), json_incref(value));
+    return import_put(import, import_path(import, "v1/", name), json_incref(value));
 }
 
 static int import_v2(struct import *import)

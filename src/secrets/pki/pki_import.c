@@ -16,11 +16,6 @@
 #include "import/version.h"
 #include "secrets/pki/pki_private.h"
 
-static const char *path_of(struct import *import, const char *dir, const char *name)
-{
-    return arena_join(&import_request(import)->arena, dir, name, NULL);
-}
-
 /* What an engine's function has said is wrong with one record. */
 static int leave_out(struct import *import, const char *path, int rc)
 {
@@ -45,7 +40,8 @@ static int import_key(struct import *import, const char *id, json_t *value, void
     EVP_PKEY *key = bio != NULL ? PEM_read_bio_PrivateKey(bio, NULL, NULL, NULL) : NULL;
     BIO_free(bio);
     if (key == NULL) {
-        import_leave_out(import, path_of(import, "config/key/", id), "The key is not in the storage, but elsewhere.",
+        import_leave_out(import, import_path(import, "config/key/", id),
+                         "The key is not in the storage, but elsewhere.",
                          "Its issuers sign nothing here. Create an authority with a key of its own.");
         return OK;
     }
@@ -53,7 +49,7 @@ static int import_key(struct import *import, const char *id, json_t *value, void
     EVP_PKEY_free(key);
     if (rc == OK)
         import_count(import, "keys");
-    return leave_out(import, path_of(import, "config/key/", id), rc);
+    return leave_out(import, import_path(import, "config/key/", id), rc);
 }
 
 /* ---- Issuers ---- */
@@ -74,7 +70,7 @@ static int import_issuer(struct import *import, const char *id, json_t *value, v
     }
     if (rc == OK)
         import_count(import, "issuers");
-    return leave_out(import, path_of(import, "config/issuer/", id), rc);
+    return leave_out(import, import_path(import, "config/issuer/", id), rc);
 }
 
 static json_t *usage_names(json_int_t usage)
@@ -155,15 +151,8 @@ static int import_issuer_settings(struct import *import, const char *id, json_t 
     import_check_members(import, "issuer", json_map_at(value, "aia_uris"),
                          "issuing_certificates crl_distribution_points delta_crl_distribution_points ocsp_servers "
                          "enable_templating");
-    int rc = import_write(import, path_of(import, "issuer/", id), issuer_params(import, value), &done);
+    int rc = import_write(import, import_path(import, "issuer/", id), issuer_params(import, value), NULL, &done);
     return rc == OK && done ? note_revoked_issuer(import, id, value) : rc;
-}
-
-static int import_default(struct import *import, const char *path, const struct item_kind *kind)
-{
-    json_t *config;
-    int rc = import_get_json(import, path, &config);
-    return rc == OK ? import_put(import, kind->config, config) : rc == ERR_NOTFOUND ? OK : rc;
 }
 
 /* What versions before 1.11 kept of their only CA. Later ones convert it, say so in a log, and leave it where it is. */
@@ -171,7 +160,6 @@ static int import_legacy_bundle(struct import *import)
 {
     json_t *bundle, *log = NULL;
     struct buf pems = BUF_INIT;
-    bool done;
     int rc = import_get_json(import, "config/legacyMigrationBundleLog", &log);
     json_decref(log);
     if (rc != ERR_NOTFOUND || (rc = import_get_json(import, "config/ca_bundle", &bundle)) != OK)
@@ -181,9 +169,7 @@ static int import_legacy_bundle(struct import *import)
         const char *pem = json_string_value(json_array_get(json_list_at(bundle, "ca_chain"), i));
         buf_printf(&pems, "%s\n", pem != NULL ? pem : "");
     }
-    rc = import_write(import, "config/ca", json_pack("{s:s}", "pem_bundle", buf_str(&pems)), &done);
-    if (rc == OK && done)
-        import_count(import, "issuers");
+    rc = import_write(import, "config/ca", json_pack("{s:s}", "pem_bundle", buf_str(&pems)), "issuers", NULL);
     buf_close(&pems);
     json_decref(bundle);
     return rc;
@@ -197,8 +183,8 @@ static int import_authorities(struct import *import)
     if (rc == OK)
         rc = import_each_json(import, "config/issuer/", import_issuer_settings, NULL);
     if (rc == OK)
-        rc = import_default(import, "config/keys", &key_items);
-    return rc == OK ? import_default(import, "config/issuers", &issuer_items) : rc;
+        rc = import_copy(import, "config/keys", key_items.config);
+    return rc == OK ? import_copy(import, "config/issuers", issuer_items.config) : rc;
 }
 
 /* ---- Certificates ---- */
@@ -217,7 +203,7 @@ static int import_certificate(struct import *import, const char *serial, const s
     X509_free(certificate);
     if (rc == OK)
         import_count(import, "certificates");
-    return leave_out(import, path_of(import, "certs/", serial), rc);
+    return leave_out(import, import_path(import, "certs/", serial), rc);
 }
 
 /* The old server lists a certificate whose issuer was deleted on the CRL of the default issuer. */
@@ -254,7 +240,7 @@ static int import_revoked(struct import *import, const char *serial, json_t *val
     buf_close(&der);
     if (rc == OK)
         import_count(import, "revocations");
-    return leave_out(import, path_of(import, "revoked/", serial), rc);
+    return leave_out(import, import_path(import, "revoked/", serial), rc);
 }
 
 /* Whoever has the last list takes none with a smaller number. */
@@ -270,7 +256,7 @@ static int import_list_numbers(struct import *import)
     {
         int64_t number = json_int(json_map_at(config, "crl_number_map"), json_string_value(list), 0);
         if (rc == OK && item_load(req, &issuer_items, id, &issuer) == OK)
-            rc = import_put(import, path_of(import, "lists/", json_str(issuer, "authority", "")),
+            rc = import_put(import, import_path(import, "lists/", json_str(issuer, "authority", "")),
                             json_pack("{s:I}", "number", number));
     }
     json_decref(config);
@@ -317,12 +303,11 @@ static const struct import_param tidy_params[] = {
     {0},
 };
 static const struct import_param crl_params[] = {{"version", NULL, IMPORT_AS_IS}, {0}};
-static const struct import_param no_params[] = {{0}};
 
 /* In an order in which each finds what it names. */
 static const struct import_records records[] = {
-    {"config/cluster", "config/cluster", no_params, NULL},
-    {"urls", "config/urls", no_params, NULL},
+    {"config/cluster", "config/cluster", NULL, NULL},
+    {"urls", "config/urls", NULL, NULL},
     {"config/crl", "config/crl", crl_params, NULL},
     {"role/", "roles/", role_params, "roles"},
     {"config/acme", "config/acme", acme_params, NULL},
@@ -349,7 +334,7 @@ static int import_binding(struct import *import, const char *id, json_t *value, 
                                 "created_s", import_time_ns(json_object_get(value, "created-on")) / 1000000000);
     secret_wipe(text, sizeof text);
     import_count(import, "ACME account bindings");
-    return import_put(import, path_of(import, "acme/bindings/", id), binding);
+    return import_put(import, import_path(import, "acme/bindings/", id), binding);
 }
 
 static int leave_out_account(struct import *import, const char *id, const struct buf *value, void *arg)

@@ -15,7 +15,7 @@ static int import_issuer(struct import *import, const char *id, json_t *value, v
     (void)arg;
     import_check_members(import, "issuer", value, "id name public_key private_key version");
     import_count(import, "issuers");
-    return import_put(import, arena_join(&import_request(import)->arena, ssh_issuers.dir, id, NULL),
+    return import_put(import, import_path(import, ssh_issuers.dir, id),
                       json_pack("{s:s, s:s, s:s, s:s}", "id", id, "name", json_str(value, "name", ""), "public_key",
                                 json_str(value, "public_key", ""), "private_key", json_str(value, "private_key", "")));
 }
@@ -24,7 +24,6 @@ static int import_issuer(struct import *import, const char *id, json_t *value, v
 static int import_only_issuer(struct import *import)
 {
     json_t *public, *private;
-    bool done;
     int rc = import_get_json(import, "config/ca_private_key", &private);
     if (rc != OK)
         return rc == ERR_NOTFOUND ? OK : rc;
@@ -33,20 +32,11 @@ static int import_only_issuer(struct import *import)
         rc = import_write(import, "config/ca",
                           json_pack("{s:O?, s:O?}", "public_key", json_object_get(public, "key"), "private_key",
                                     json_object_get(private, "key")),
-                          &done);
-        if (rc == OK && done)
-            import_count(import, "issuers");
+                          "issuers", NULL);
         json_decref(public);
     }
     json_decref(private);
     return rc == ERR_NOTFOUND ? OK : rc;
-}
-
-static int import_default(struct import *import)
-{
-    json_t *config;
-    int rc = import_get_json(import, "config/issuers", &config);
-    return rc == OK ? import_put(import, ssh_issuers.config, config) : rc == ERR_NOTFOUND ? OK : rc;
 }
 
 static const struct import_param role_params[] = {
@@ -60,11 +50,10 @@ static const struct import_param role_params[] = {
     {"port", "port", IMPORT_IF_SET},
     {0},
 };
-static const struct import_param no_params[] = {{0}};
 
 static const struct import_records records[] = {
     {"roles/", "roles/", role_params, "roles"},
-    {"config/zeroaddress", "config/zeroaddress", no_params, NULL},
+    {"config/zeroaddress", "config/zeroaddress", NULL, NULL},
     {0},
 };
 
@@ -97,7 +86,7 @@ static int import_all(struct import *import)
 {
     int rc = import_each_json(import, "config/issuer/", import_issuer, NULL);
     if (rc == OK)
-        rc = import_default(import);
+        rc = import_copy(import, "config/issuers", ssh_issuers.config);
     if (rc == OK)
         rc = import_only_issuer(import);
     if (rc == OK)

@@ -2,7 +2,6 @@
 /* totp_import.c — keys of OpenBao and Vault. */
 #include "import/import.h"
 #include "base/json.h"
-#include "core/engine/request.h"
 #include "import/params.h"
 #include "secrets/totp/totp_private.h"
 
@@ -10,17 +9,12 @@ static int import_key(struct import *import, const char *name, json_t *value, vo
 {
     static const char *const algorithms[] = {"SHA1", "SHA256", "SHA512"};
     json_int_t algorithm = json_int(value, "algorithm", 0);
-    bool done;
     (void)arg;
     if (algorithm < 0 || algorithm >= (json_int_t)(sizeof algorithms / sizeof algorithms[0]))
         json_object_del(value, "algorithm");
     else
         json_object_set_new(value, "algorithm", json_string(algorithms[algorithm]));
-    int rc = import_write(import, arena_join(&import_request(import)->arena, "keys/", name, NULL), json_incref(value),
-                          &done);
-    if (rc == OK && done)
-        import_count(import, "keys");
-    return rc;
+    return import_write(import, import_path(import, "keys/", name), json_incref(value), "keys", NULL);
 }
 
 static int import_all(struct import *import)

@@ -18,7 +18,7 @@
 /* Appends the backup. Each text is an object of its own. */
 static int put_together(struct import *import, const char *name, const struct buf *policy, struct buf *ret)
 {
-    const char *path = arena_join(&import_request(import)->arena, "archive/", name, NULL);
+    const char *path = import_path(import, "archive/", name);
     buf_puts(ret, "{\"policy\":");
     buf_put(ret, policy->data, policy->len);
     buf_puts(ret, ",\"archived_keys\":");
@@ -73,11 +73,10 @@ static int restore_key(struct import *import, const char *name, const struct buf
     struct request *req = import_request(import);
     bool done;
     int rc = import_write(import, arena_join(&req->arena, "restore/", name, NULL),
-                          json_pack("{s:o}", "backup", text_base64(backup->data, backup->len)), &done);
+                          json_pack("{s:o}", "backup", text_base64(backup->data, backup->len)), "keys", &done);
     if (rc != OK || !done)
         return rc;
     check_members(import, backup);
-    import_count(import, "keys");
     return forget_restoring(req, name);
 }
 
@@ -116,9 +115,8 @@ static int import_key(struct import *import, const char *name, const struct buf 
 
 static int import_all(struct import *import)
 {
-    static const struct import_param no_params[] = {{0}};
     static const struct import_records settings[] = {
-        {"config/keys", "config/keys", no_params, NULL}, {"config/cache", "cache-config", no_params, NULL}, {0}};
+        {"config/keys", "config/keys", NULL, NULL}, {"config/cache", "cache-config", NULL, NULL}, {0}};
     int rc = import_each(import, "policy/", import_key, NULL);
     return rc == OK ? import_records(import, settings) : rc;
 }
