@@ -140,17 +140,13 @@ static int check_role(struct request *req, const json_t *role)
 }
 
 static const char *const own_params[] = {"bind_secret_id", "secret_id_bound_cidrs", "secret_id_num_uses",
-                                         "secret_id_ttl"};
-
-#define N_OWN_PARAMS (sizeof own_params / sizeof own_params[0])
+                                         "secret_id_ttl", NULL};
 
 static int take_params(struct request *req, json_t *role)
 {
     if (field_given(req, "bound_cidr_list"))
         json_object_set(role, "secret_id_bound_cidrs", field_json(req, "bound_cidr_list"));
-    for (size_t i = 0; i < N_OWN_PARAMS; i++)
-        if (field_given(req, own_params[i]))
-            json_object_set(role, own_params[i], json_object_get(req->fields, own_params[i]));
+    optional_fields_into(req, own_params, role);
     int rc = token_params_take(req, role, approle_aliases);
     return rc == OK ? check_role(req, role) : rc;
 }

@@ -9,6 +9,7 @@
 #include "base/clock.h"
 #include "base/json.h"
 #include "base/secret.h"
+#include "base/text.h"
 #include "core/engine/credential_store.h"
 #include "core/engine/request.h"
 #include "storage/txn/names.h"
@@ -240,10 +241,7 @@ int secret_list(struct request *req)
 
 static json_t *time_text(int64_t wall_ns)
 {
-    char text[40] = GO_ZERO_TIME;
-    if (wall_ns != 0)
-        clock_format_rfc3339(wall_ns, text, sizeof text);
-    return json_string(text);
+    return wall_ns != 0 ? text_time(wall_ns) : json_string(GO_ZERO_TIME);
 }
 
 static void reply_secret(struct request *req, const json_t *secret)

@@ -230,10 +230,9 @@ static int replace_refused(struct aws_client *client, void *req, const void *sou
 
 static int take_on(struct request *req, struct role_call given)
 {
-    struct role_call *call = arena_alloc(&req->arena, sizeof *call);
+    struct role_call *call = arena_dup(&req->arena, &given, sizeof given);
     struct aws_keys keys;
     struct err err = {0};
-    *call = given;
     if (get_session(call, NULL, &keys, &err) != OK)
         return fail_with(req, &err);
     aws_client_set_keys(call->client, keys.access_key, keys.secret_key, keys.token);

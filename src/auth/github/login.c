@@ -18,8 +18,7 @@ static int load_config(struct request *req, json_t **ret_config)
 /* Those of all tokens, of everybody, of his teams, and his own. A new reference. */
 static int policies_of(struct request *req, const json_t *config, const struct member *member, json_t **ret_policies)
 {
-    json_t *policies = json_array(), *team;
-    size_t i;
+    json_t *policies = json_array();
     request_own(req, policies);
     json_array_extend(policies, json_list_at(config, "token_policies"));
     int rc = map_policies(req, "teams", "default", policies);
@@ -27,11 +26,8 @@ static int policies_of(struct request *req, const json_t *config, const struct m
         rc = map_policies(req, "users", "default", policies);
     if (rc == OK)
         rc = map_policies(req, "users", member->login, policies);
-    json_array_foreach(member->teams, i, team)
-    {
-        if (rc == OK)
-            rc = map_policies(req, "teams", json_string_value(team), policies);
-    }
+    for (size_t i = 0; rc == OK && i < json_array_size(member->teams); i++)
+        rc = map_policies(req, "teams", json_string_value(json_array_get(member->teams, i)), policies);
     if (rc == OK)
         *ret_policies = token_policies_clean(policies);
     return rc;

@@ -186,14 +186,9 @@ static int check_authorities(struct request *req, const json_t *config)
 
 static int try_pairs(struct request *req, const json_t *pairs)
 {
-    const json_t *pair;
-    size_t i;
     int rc = OK;
-    json_array_foreach(pairs, i, pair)
-    {
-        if (rc == OK)
-            rc = try_service(req, pair);
-    }
+    for (size_t i = 0; rc == OK && i < json_array_size(pairs); i++)
+        rc = try_service(req, json_array_get(pairs, i));
     return rc;
 }
 

@@ -40,8 +40,6 @@ static json_t *read_list(json_t *given)
 
 int jwt_pairs_take(struct request *req, json_t *config)
 {
-    json_t *pairs, *one;
-    size_t i;
     int rc = OK;
     if (!field_given(req, "jwks_pairs"))
         return OK;
@@ -51,12 +49,9 @@ int jwt_pairs_take(struct request *req, json_t *config)
         return fail(req, ERR_INVALID, "jwks_pairs must be a list of %d objects at most", PAIRS_MAX);
     }
     request_own(req, given);
-    pairs = json_array();
-    json_array_foreach(given, i, one)
-    {
-        if (rc == OK)
-            rc = take_one(req, one, pairs);
-    }
+    json_t *pairs = json_array();
+    for (size_t i = 0; rc == OK && i < json_array_size(given); i++)
+        rc = take_one(req, json_array_get(given, i), pairs);
     json_object_set_new(config, "jwks_pairs", pairs);
     return rc;
 }

@@ -37,8 +37,7 @@ int jwt_role_load(struct request *req, const char *name, json_t **ret_role)
 
 bool jwt_role_is_device(const json_t *role)
 {
-    return strcmp(json_str(role, "role_type", ""), "oidc") == 0 &&
-           strcmp(json_str(role, "callback_mode", ""), "device") == 0;
+    return json_str_is(role, "role_type", "oidc") && json_str_is(role, "callback_mode", "device");
 }
 
 /* ---- Checking ---- */
@@ -130,7 +129,7 @@ static int check_bounds(struct request *req, const json_t *role)
             req, ERR_INVALID,
             "token_policies_template_claims is not supported: map the claims to metadata by claim_mappings, and "
             "use that in a policy's path");
-    if (strcmp(json_str(role, "role_type", ""), "oidc") == 0)
+    if (json_str_is(role, "role_type", "oidc"))
         return check_browser(req, role);
     if (!is_bound)
         return fail(req, ERR_INVALID, "must have at least one bound constraint when creating/updating a role");
@@ -154,7 +153,7 @@ static bool keeps_alternatives(const json_t *now, const json_t *before)
 
 static bool uses_globs(const json_t *role)
 {
-    return strcmp(json_str(role, "bound_claims_type", ""), "glob") == 0;
+    return json_str_is(role, "bound_claims_type", "glob");
 }
 
 static bool is_narrower(const json_t *role, const json_t *before)

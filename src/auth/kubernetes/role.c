@@ -9,7 +9,7 @@
 #include "core/engine/token_params.h"
 #include "core/engine/ttl.h"
 
-static const char *const lists[] = {"bound_service_account_names", "bound_service_account_namespaces"};
+static const char *const lists[] = {"bound_service_account_names", "bound_service_account_namespaces", NULL};
 
 static const struct record_kind role_records = {.dir = "role/", .ignores_case = true};
 
@@ -72,9 +72,7 @@ int kubernetes_role_write(struct request *req)
     rc = token_params_take(req, role, token_old_names);
     if (rc == OK)
         rc = ttl_check_period(req, json_int(role, "token_period", 0));
-    for (size_t i = 0; i < 2; i++)
-        if (field_given(req, lists[i]))
-            json_object_set(role, lists[i], field_json(req, lists[i]));
+    optional_fields_into(req, lists, role);
     if (field_given(req, "audience"))
         json_object_set_new(role, "audience", json_string(field_str(req, "audience", "")));
     if (field_given(req, "alias_name_source") && !(is_new && field_str(req, "alias_name_source", "")[0] == '\0'))

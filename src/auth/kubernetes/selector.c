@@ -97,24 +97,15 @@ static bool has_labels(const json_t *has, json_t *wanted)
     return true;
 }
 
-static int ask_labels(struct request *req, const struct cluster_api *api, const char *token, const char *namespace,
-                      json_t **ret_labels)
-{
-    json_t *answer;
-    int rc = cluster_api_get(req, api, token, arena_join(&req->arena, "/api/v1/namespaces/", namespace, NULL), &answer);
-    if (rc == OK)
-        *ret_labels = json_map_at(json_map_at(answer, "metadata"), "labels");
-    return rc;
-}
-
 int namespace_check(struct request *req, const struct cluster_api *api, const json_t *role, const char *token,
                     const char *namespace)
 {
-    json_t *wanted = json_map_at(role, LABELS), *labels = NULL;
+    json_t *wanted = json_map_at(role, LABELS), *answer = NULL;
     if (glob_list_fits(json_list_at(role, "bound_service_account_namespaces"), namespace))
         return OK;
-    int rc = wanted != NULL ? ask_labels(req, api, token, namespace, &labels) : OK;
-    if (rc == OK && (wanted == NULL || !has_labels(labels, wanted)))
+    const char *path = arena_join(&req->arena, "/api/v1/namespaces/", namespace, NULL);
+    int rc = wanted != NULL ? cluster_api_get(req, api, token, path, &answer) : OK;
+    if (rc == OK && (wanted == NULL || !has_labels(json_map_at(json_map_at(answer, "metadata"), "labels"), wanted)))
         return fail(req, ERR_DENIED, "namespace not authorized");
     return rc;
 }

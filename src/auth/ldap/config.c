@@ -5,6 +5,7 @@
 #include "auth/ldap/ldap_private.h"
 #include "auth/ldap/tls_version.h"
 #include "base/json.h"
+#include "base/str.h"
 #include "crypto/key_parts.h"
 #include "base/template.h"
 #include "crypto/x509_text.h"
@@ -86,7 +87,8 @@ bool ldap_keeps_case(struct request *req)
     return ldap_config_load(req, &config) == OK && json_flag(config, "case_sensitive_names", false);
 }
 
-const char *ldap_fold(struct request *req, const json_t *config, const char *name)
+/* A name as records have it: in lower case, unless config says otherwise. The request's. */
+static const char *ldap_fold(struct request *req, const json_t *config, const char *name)
 {
     return json_flag(config, "case_sensitive_names", false) ? arena_strdup(&req->arena, name)
                                                             : arena_lower(&req->arena, name);
@@ -157,26 +159,18 @@ static int check_urls(struct request *req, const json_t *config)
     return has_one ? OK : fail(req, ERR_INVALID, "at least one url must be provided");
 }
 
-static bool is_among(const char *word, const char *const *words)
-{
-    while (*words != NULL && strcmp(*words, word) != 0)
-        words++;
-    return *words != NULL;
-}
-
 static int check_words(struct request *req, const json_t *config)
 {
-    static const char *const versions[] = {"tls10", "tls11", "tls12", "tls13", NULL}, *const derefs[] = {
-                                                                                          "never", "finding",
-                                                                                          "searching", "always", NULL};
+    static const char *const versions[] = {"tls10", "tls11", "tls12", "tls13", NULL};
+    static const char *const derefs[] = {"never", "finding", "searching", "always", NULL};
     const char *least = json_str(config, "tls_min_version", ""), *most = json_str(config, "tls_max_version", "");
-    if (!is_among(least, versions))
+    if (!str_is_one_of(least, versions))
         return fail(req, ERR_INVALID, "invalid 'tls_min_version'");
-    if (!is_among(most, versions))
+    if (!str_is_one_of(most, versions))
         return fail(req, ERR_INVALID, "invalid 'tls_max_version'");
     if (strcmp(most, least) < 0)
         return fail(req, ERR_INVALID, "'tls_max_version' must be greater than or equal to 'tls_min_version'");
-    if (!is_among(json_str(config, "dereference_aliases", ""), derefs))
+    if (!str_is_one_of(json_str(config, "dereference_aliases", ""), derefs))
         return fail(req, ERR_INVALID, "invalid 'dereference_aliases': never, finding, searching or always");
     if ((json_str(config, "client_tls_cert", "")[0] == '\0') != (json_str(config, "client_tls_key", "")[0] == '\0'))
         return fail(req, ERR_INVALID, "both client_tls_cert and client_tls_key must be set");

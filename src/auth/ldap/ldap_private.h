@@ -21,8 +21,6 @@
 bool ldap_keeps_case(struct request *req);
 /* With what is usual where nothing was written. The request's. */
 int ldap_config_load(struct request *req, json_t **ret_config) MUST_CHECK;
-/* A name as records have it: in lower case, unless config says otherwise. The request's. */
-const char *ldap_fold(struct request *req, const json_t *config, const char *name);
 /*
  * The same of what somebody typed: directories ignore blanks around a name, and take several in it for one. So it is
  * one name here, too.

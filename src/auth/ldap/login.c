@@ -12,16 +12,12 @@ static const char refused[] = "ldap operation failed: failed to bind as user";
 /* Those of all tokens, his own, and those of his groups: in the directory, and here. A new reference. */
 static int policies_of(struct request *req, const json_t *config, const struct person *person, json_t **ret_policies)
 {
-    json_t *policies = json_array(), *group;
-    size_t i;
+    json_t *policies = json_array();
     request_own(req, policies);
     json_array_extend(policies, json_list_at(config, "token_policies"));
     int rc = ldap_map_add(req, "user/", person->name, policies, person->groups);
-    json_array_foreach(person->groups, i, group)
-    {
-        if (rc == OK)
-            rc = ldap_map_add(req, "group/", json_string_value(group), policies, NULL);
-    }
+    for (size_t i = 0; rc == OK && i < json_array_size(person->groups); i++)
+        rc = ldap_map_add(req, "group/", json_string_value(json_array_get(person->groups, i)), policies, NULL);
     if (rc == OK)
         *ret_policies = token_policies_clean(policies);
     return rc;

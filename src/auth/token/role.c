@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/json.h"
+#include "base/str.h"
 #include "core/engine/record.h"
 #include "core/records/mount/mount.h"
 #include "core/engine/token_params.h"
@@ -170,14 +171,6 @@ static void take_lists(struct request *req, json_t *role)
     }
 }
 
-static void take_flags(struct request *req, json_t *role)
-{
-    static const char *const names[] = {"orphan", "renewable", "path_suffix"};
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
-        if (field_given(req, names[i]))
-            json_object_set(role, names[i], json_object_get(req->fields, names[i]));
-}
-
 static bool is_word(char c)
 {
     return isalnum((unsigned char)c) || c == '_';
@@ -225,14 +218,11 @@ static int check_batch(struct request *req, const json_t *role)
 
 static int check_type(struct request *req, const json_t *role)
 {
-    static const char *const types[] = {"service", "default-service", "default-batch"};
+    static const char *const types[] = {"service", "default-service", "default-batch", NULL};
     const char *type = json_str(role, "token_type", "default-service");
     if (strcmp(type, "batch") == 0)
         return check_batch(req, role);
-    for (size_t i = 0; i < sizeof types / sizeof types[0]; i++)
-        if (strcmp(type, types[i]) == 0)
-            return OK;
-    return fail(req, ERR_INVALID, "invalid 'token_type' value \"%.64s\"", type);
+    return str_is_one_of(type, types) ? OK : fail(req, ERR_INVALID, "invalid 'token_type' value \"%.64s\"", type);
 }
 
 /* Otherwise than at the other methods, an old name is not shown when the new one was given with it. */
@@ -259,6 +249,7 @@ static void warn(struct request *req, const json_t *role)
 
 int token_role_write(struct request *req)
 {
+    static const char *const plain_fields[] = {"orphan", "renewable", "path_suffix", NULL};
     json_t *role;
     const char *name = capture(req, "role_name");
     int rc = token_role_load(req, name, &role);
@@ -270,7 +261,7 @@ int token_role_write(struct request *req)
     if (rc != OK)
         return rc;
     take_lists(req, role);
-    take_flags(req, role);
+    optional_fields_into(req, plain_fields, role);
     rc = check_suffix(req, role);
     if (rc == OK)
         rc = token_params_take_values(req, role, aliases);
