@@ -408,6 +408,21 @@ json_t *option_map(struct cli *cli, const char *name)
     return value_of(cli, name);
 }
 
+json_t *option_split_list(struct cli *cli, const char *name)
+{
+    json_t *list = cli_keep(cli, json_array()), *given;
+    size_t i;
+    json_array_foreach(option_list(cli, name), i, given)
+    {
+        const char *text = cli_text(given);
+        for (size_t len; *text; text += len + (text[len] == ',')) {
+            len = strcspn(text, ",");
+            json_array_append_new(list, json_stringn(text, len));
+        }
+    }
+    return list;
+}
+
 void option_into(struct cli *cli, const char *name, json_t *body, const char *key)
 {
     json_t *value = value_of(cli, name);

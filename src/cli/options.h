@@ -32,6 +32,8 @@ int64_t option_number(struct cli *cli, const char *name, int64_t fallback);
 int64_t option_duration_ms(struct cli *cli, const char *name, int64_t fallback);
 json_t *option_list(struct cli *cli, const char *name);
 json_t *option_map(struct cli *cli, const char *name);
+/* The items of a list, given one by one or with commas between them. Never NULL; owned by the command. */
+json_t *option_split_list(struct cli *cli, const char *name);
 
 /* Puts the option into the body under the key, if it was given; a key of NULL means the name with '_' for '-'. */
 void option_into(struct cli *cli, const char *name, json_t *body, const char *key);

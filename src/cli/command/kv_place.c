@@ -114,17 +114,12 @@ int kv_print_written(struct cli *cli, json_t *secret, const char *path)
 
 json_t *kv_versions(struct cli *cli)
 {
-    json_t *given = option_list(cli, "versions"), *versions = json_array(), *item;
+    json_t *given = option_split_list(cli, "versions"), *versions = json_array(), *item;
     size_t i;
     json_array_foreach(given, i, item)
     {
-        const char *at = json_string_value(item);
-        while (*at) {
-            size_t len = strcspn(at, ",");
-            if (len)
-                json_array_append_new(versions, json_stringn(at, len));
-            at += len + (at[len] == ',');
-        }
+        if (json_string_length(item) > 0)
+            json_array_append(versions, item);
     }
     if (json_array_size(versions))
         return versions;

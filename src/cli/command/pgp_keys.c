@@ -92,32 +92,20 @@ static int read_key(struct cli *cli, const char *path, json_t **ret_key)
     return code;
 }
 
-/* Files between commas, each into the list. */
-static int read_keys(struct cli *cli, const char *paths, json_t *list)
-{
-    int code = EXIT_OK;
-    for (size_t len; !code && *paths; paths += len + (paths[len] == ',')) {
-        json_t *key = NULL;
-        len = strcspn(paths, ",");
-        code = read_key(cli, cli_printf(cli, "%.*s", (int)len, paths), &key);
-        if (!code)
-            json_array_append_new(list, key);
-    }
-    return code;
-}
-
 int pgp_keys_into(struct cli *cli, const char *option, json_t *body, const char *key)
 {
-    json_t *given = option_list(cli, option), *paths, *list;
+    json_t *paths = option_split_list(cli, option), *path, *list;
     size_t i;
-    if (given == NULL)
+    if (!option_is_set(cli, option))
         return EXIT_OK;
     list = cli_keep(cli, json_array());
-    json_array_foreach(given, i, paths)
+    json_array_foreach(paths, i, path)
     {
-        int code = read_keys(cli, cli_text(paths), list);
+        json_t *read = NULL;
+        int code = read_key(cli, cli_text(path), &read);
         if (code)
             return code;
+        json_array_append_new(list, read);
     }
     json_object_set(body, key, list);
     return EXIT_OK;

@@ -108,22 +108,6 @@ static int plugin_info(struct cli *cli)
     return output_table(&table);
 }
 
-/* Given one by one, or with commas between them. */
-static json_t *split_list(struct cli *cli, const char *option)
-{
-    json_t *list = cli_keep(cli, json_array()), *given;
-    size_t i;
-    json_array_foreach(option_list(cli, option), i, given)
-    {
-        const char *text = cli_text(given);
-        for (size_t len; *text; text += len + (text[len] == ',')) {
-            len = strcspn(text, ",");
-            json_array_append_new(list, json_stringn(text, len));
-        }
-    }
-    return list;
-}
-
 /* names: of mounts, or of the plugin. */
 static int say_reloaded(struct cli *cli, const json_t *reply, const char *what, const char *names)
 {
@@ -136,7 +120,7 @@ static int say_reloaded(struct cli *cli, const json_t *reply, const char *what, 
 static int plugin_reload(struct cli *cli)
 {
     const char *plugin = option_text(cli, "plugin"), *scope = option_text(cli, "scope");
-    json_t *mounts = split_list(cli, "mounts"), *body = cli_keep(cli, json_object()), *reply;
+    json_t *mounts = option_split_list(cli, "mounts"), *body = cli_keep(cli, json_object()), *reply;
     bool has_mounts = json_array_size(mounts) > 0;
     if (has_mounts == (plugin != NULL))
         return cli_mistake("%s arguments: give either -plugin or -mounts", has_mounts ? "Too many" : "Not enough");
@@ -162,7 +146,7 @@ static int plugin_register(struct cli *cli)
         return cli_refuse("\"%s\" is not a supported plugin type", type);
     if (option_text(cli, "sha256") == NULL)
         return cli_mistake("SHA256 is required for all plugins, please provide -sha256");
-    json_t *body = json_pack("{s:s, s:O}", "command", name, "args", split_list(cli, "args"));
+    json_t *body = json_pack("{s:s, s:O}", "command", name, "args", option_split_list(cli, "args"));
     option_into(cli, "command", body, NULL);
     option_into(cli, "sha256", body, NULL);
     option_into(cli, "version", body, NULL);
