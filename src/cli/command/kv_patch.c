@@ -47,7 +47,7 @@ static void merge(json_t *data, const json_t *changes)
     }
 }
 
-/* Read, merge here, write with check-and-set: for servers and tokens that may not PATCH. Consumes `changes`. */
+/* Read, merge here, write with check-and-set: for servers and tokens that may not PATCH. */
 static int patch_by_rewriting(struct cli *cli, const char *path, json_t *changes)
 {
     json_t *data = NULL, *secret;
@@ -57,34 +57,28 @@ static int patch_by_rewriting(struct cli *cli, const char *path, json_t *changes
         code = cli_refuse("No data found at %s; patch only works on existing data", path);
     if (!code && cas >= 0 && cas != version)
         code = cli_refuse("Error writing data to %s: check-and-set parameter did not match the current version", path);
-    if (!code)
-        merge(data, changes);
-    json_decref(changes);
     if (code) {
         json_decref(data);
         return code;
     }
+    merge(data, changes);
     if (kv_put_version(cli, path, data, version, &secret))
         return cli_fail(cli, "Error writing data to %s", path);
     return kv_print_written(cli, secret, path);
 }
 
-/* Consumes `changes`. */
 static int patch_in_place(struct cli *cli, const char *path, json_t *changes)
 {
     int64_t cas = option_number(cli, "cas", -1);
     json_t *body = json_pack("{s:O, s:o}", "data", changes, "options", kv_cas_options(cas)), *secret;
     bool may_rewrite = option_text(cli, "method") == NULL;
-    if (!api_send(cli, "PATCH", path, body, &secret)) {
-        json_decref(changes);
+    if (!api_send(cli, "PATCH", path, body, &secret))
         return kv_print_written(cli, secret, path);
-    }
     if (may_rewrite && (cli->status == 405 || cli->status == 403)) {
         if (cli->status == 403)
             fprintf(stderr, "Falling back to read and write; grant \"patch\" on %s to patch in one request.\n", path);
         return patch_by_rewriting(cli, path, changes);
     }
-    json_decref(changes);
     return cli_fail(cli, "Error writing data to %s", path);
 }
 
@@ -107,7 +101,7 @@ static int take_changes(struct cli *cli, json_t **ret_changes)
 
 int kv_patch(struct cli *cli)
 {
-    const char *method = option_text(cli, "method"), *path;
+    const char *method = option_text(cli, "method");
     json_t *changes = NULL;
     struct kv_place place;
     int code;
@@ -118,13 +112,12 @@ int kv_patch(struct cli *cli)
         code = kv_find_place(cli, &place);
     if (!code && place.version < 2)
         code = cli_refuse("K/V engine mount must be version 2 for patch support");
-    if (code) {
-        json_decref(changes);
-        return code;
-    }
-    path = kv_path(cli, &place, "data");
-    return method != NULL && strcmp(method, "rw") == 0 ? patch_by_rewriting(cli, path, changes)
-                                                       : patch_in_place(cli, path, changes);
+    if (!code && method != NULL && strcmp(method, "rw") == 0)
+        code = patch_by_rewriting(cli, kv_path(cli, &place, "data"), changes);
+    else if (!code)
+        code = patch_in_place(cli, kv_path(cli, &place, "data"), changes);
+    json_decref(changes);
+    return code;
 }
 
 const struct option_def kv_patch_options[] = {
