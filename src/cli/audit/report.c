@@ -118,8 +118,7 @@ static void print_unexpired(struct cli *cli, const json_t *rows)
     json_array_foreach(rows, i, row)
     {
         const char *until = in_seconds(cli, json_str(row, "expire_time", ""));
-        table_row(&table, json_str(row, "path", ""), json_str(row, "type", ""),
-                  cli_printf(cli, "%" PRId64, json_int(row, "count", 0)),
+        table_row(&table, json_str(row, "path", ""), json_str(row, "type", ""), cli_int_text(cli, row, "count"),
                   *until != '\0' ? until : "the role's max_ttl");
     }
     output_table(&table);

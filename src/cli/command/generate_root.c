@@ -56,10 +56,8 @@ static int print_status(struct cli *cli, const json_t *status)
               cli_printf(cli, "%lld/%lld", (long long)json_int(status, "progress", 0),
                          (long long)json_int(status, "required", 0)));
     table_row(&table, "Complete", cli_flag_text(status, "complete"));
-    if (*fingerprint)
-        table_row(&table, "PGP Fingerprint", fingerprint);
-    if (*encoded)
-        table_row(&table, "Encoded Token", encoded);
+    table_row_if_set(&table, "PGP Fingerprint", fingerprint);
+    table_row_if_set(&table, "Encoded Token", encoded);
     if (*otp) {
         fprintf(stderr, "The one-time password below is shown once. It is needed to decode the %s token.\n\n",
                 option_flag(cli, "dr-token") ? "operation" : "root");

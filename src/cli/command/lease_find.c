@@ -11,19 +11,13 @@
 
 #define VALUE_MAX 8192
 
-static void add_row(struct table *table, const char *key, const char *value)
-{
-    if (*value != '\0')
-        table_row(table, key, value);
-}
-
 static void add_origin(struct cli *cli, struct table *table, const json_t *credential, const char *name)
 {
     static const char *const members[] = {"login_path", "role", "accessor", "entity_id", "entity_name"};
     const json_t *origin = json_map_at(credential, name);
-    add_row(table, name, json_str(origin, "display_name", ""));
+    table_row_if_set(table, name, json_str(origin, "display_name", ""));
     for (size_t i = 0; i < sizeof members / sizeof members[0]; i++)
-        add_row(table, cli_printf(cli, "%s_%s", name, members[i]), json_str(origin, members[i], ""));
+        table_row_if_set(table, cli_printf(cli, "%s_%s", name, members[i]), json_str(origin, members[i], ""));
 }
 
 static void print_facts(struct cli *cli, const json_t *credential)
@@ -33,10 +27,10 @@ static void print_facts(struct cli *cli, const json_t *credential)
     struct table table;
     table_init_key_value(&table, &cli->arena);
     for (size_t i = 0; i < sizeof members / sizeof members[0]; i++)
-        add_row(&table, members[i], json_str(credential, members[i], ""));
-    add_row(&table, "names", cli_join(cli, json_list_at(credential, "names"), ", "));
+        table_row_if_set(&table, members[i], json_str(credential, members[i], ""));
+    table_row_if_set(&table, "names", cli_join(cli, json_list_at(credential, "names"), ", "));
     if (json_map_at(credential, "holder") == NULL && json_map_at(credential, "created_by") == NULL)
-        add_row(&table, "holder", "not recorded, or in a parent namespace: see the audit log");
+        table_row_if_set(&table, "holder", "not recorded, or in a parent namespace: see the audit log");
     add_origin(cli, &table, credential, "holder");
     add_origin(cli, &table, credential, "created_by");
     output_table(&table);

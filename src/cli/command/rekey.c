@@ -71,8 +71,7 @@ static int print_status(struct cli *cli, const json_t *status)
         table_row(&table, "New Shares", cli_int_text(cli, status, "n"));
         table_row(&table, "New Threshold", cli_int_text(cli, status, "t"));
         table_row(&table, "Verification Required", cli_flag_text(status, "verification_required"));
-        if (*nonce)
-            table_row(&table, "Verification Nonce", nonce);
+        table_row_if_set(&table, "Verification Nonce", nonce);
         if (json_array_size(json_list_at(status, "pgp_fingerprints"))) {
             table_row(&table, "PGP Fingerprints",
                       cli_printf(cli, "[%s]", cli_join(cli, json_list_at(status, "pgp_fingerprints"), " ")));

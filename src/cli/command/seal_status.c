@@ -12,13 +12,6 @@
 
 #define NODES_TIMEOUT_MS 5000
 
-/* A row only for a value that is there. */
-static void put_if_set(struct table *table, const char *title, const char *value)
-{
-    if (*value)
-        table_row(table, title, value);
-}
-
 /* A single seal that works needs no row. */
 static void put_health_rows(struct cli *cli, const json_t *seals, struct table *table)
 {
@@ -35,8 +28,8 @@ static void put_seal_rows(struct cli *cli, const json_t *seal, struct table *tab
 {
     bool is_recovery = json_flag(seal, "recovery_seal", false);
     table_row(table, "Seal Type", json_str(seal, "type", ""));
-    put_if_set(table, "Recovery Seal Type", json_str(seal, "recovery_seal_type", ""));
-    put_if_set(table, "Missing Seal", json_str(seal, "missing_seal", ""));
+    table_row_if_set(table, "Recovery Seal Type", json_str(seal, "recovery_seal_type", ""));
+    table_row_if_set(table, "Missing Seal", json_str(seal, "missing_seal", ""));
     put_health_rows(cli, json_object_get(seal, "seals"), table);
     table_row(table, "Initialized", cli_flag_text(seal, "initialized"));
     table_row(table, "Sealed", cli_flag_text(seal, "sealed"));
@@ -51,17 +44,17 @@ static void put_seal_rows(struct cli *cli, const json_t *seal, struct table *tab
 
 static void put_version_rows(const json_t *seal, struct table *table)
 {
-    put_if_set(table, "Joining", json_str(seal, "joining", ""));
+    table_row_if_set(table, "Joining", json_str(seal, "joining", ""));
     if (json_flag(seal, "migration", false))
         table_row(table, "Seal Migration in Progress", "true");
     table_row(table, "Version", json_str(seal, "version", ""));
-    put_if_set(table, "Commit Date", json_str(seal, "commit_date", ""));
-    put_if_set(table, "Build Date", json_str(seal, "build_date", ""));
-    put_if_set(table, "Storage Type", json_str(seal, "storage_type", ""));
-    put_if_set(table, "Cluster Name", json_str(seal, "cluster_name", ""));
-    put_if_set(table, "Cluster ID", json_str(seal, "cluster_id", ""));
+    table_row_if_set(table, "Commit Date", json_str(seal, "commit_date", ""));
+    table_row_if_set(table, "Build Date", json_str(seal, "build_date", ""));
+    table_row_if_set(table, "Storage Type", json_str(seal, "storage_type", ""));
+    table_row_if_set(table, "Cluster Name", json_str(seal, "cluster_name", ""));
+    table_row_if_set(table, "Cluster ID", json_str(seal, "cluster_id", ""));
     const char *site = json_str(seal, "replication_dr_mode", "");
-    put_if_set(table, "Site", strcmp(site, "secondary") == 0 ? "secondary: serves no secrets" : site);
+    table_row_if_set(table, "Site", strcmp(site, "secondary") == 0 ? "secondary: serves no secrets" : site);
     if (json_flag(seal, "quarantine", false))
         table_row(table, "Quarantine",
                   *site != '\0' ? "since a restore, an outage or a forced promotion: see operator raft quarantine"
@@ -93,9 +86,9 @@ static void put_leader_rows(struct cli *cli, const json_t *status, struct table 
     table_row(table, "HA Cluster", json_str(status, "leader_cluster_address", ""));
     table_row(table, "HA Mode", is_active ? "active" : "standby");
     if (is_active)
-        put_if_set(table, "Active Since", json_str(status, "active_time", ""));
+        table_row_if_set(table, "Active Since", json_str(status, "active_time", ""));
     else
-        put_if_set(table, "Active Node Address", json_str(status, "leader_address", ""));
+        table_row_if_set(table, "Active Node Address", json_str(status, "leader_address", ""));
     if (json_int(status, "raft_committed_index", 0))
         table_row(table, "Raft Committed Index", cli_int_text(cli, status, "raft_committed_index"));
     if (json_int(status, "raft_applied_index", 0))

@@ -148,8 +148,8 @@ static void add_row(struct cli *cli, struct table *table, const json_t *meta, co
     const json_t *value = json_object_get(meta, key);
     if (json_is_integer(value))
         table_row(table, key, cli_printf(cli, "%lld", (long long)json_integer_value(value)));
-    else if (json_is_string(value) && *json_string_value(value))
-        table_row(table, key, json_string_value(value));
+    else
+        table_row_if_set(table, key, cli_text(value));
 }
 
 static int snapshot_inspect(struct cli *cli)

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/str.h"
 #include "cli/options.h"
 #include "cli/output/text.h"
 
@@ -17,18 +18,9 @@ static void put_line(FILE *out, const char *name, const char *help)
 static const char *const common_names[] = {"status", "login", "read", "write",  "list",
                                            "delete", "kv",    "run",  "unwrap", NULL};
 
-static bool is_common(const char *name)
-{
-    for (int i = 0; common_names[i]; i++) {
-        if (strcmp(name, common_names[i]) == 0)
-            return true;
-    }
-    return false;
-}
-
 static void visit_other(const struct command *command, void *arg)
 {
-    if (!is_common(command->name))
+    if (!str_is_one_of(command->name, common_names))
         put_line(arg, command->name, command->help);
 }
 

@@ -236,8 +236,7 @@ static void put_wrap_rows(struct cli *cli, const json_t *wrap, struct table *tab
     table_row(table, "wrapping_token_ttl:", format_duration(cli, json_int(wrap, "ttl", 0)));
     table_row(table, "wrapping_token_creation_time:", time_text(cli, json_str(wrap, "creation_time", "")));
     table_row(table, "wrapping_token_creation_path:", json_str(wrap, "creation_path", ""));
-    if (*wrapped)
-        table_row(table, "wrapped_accessor:", wrapped);
+    table_row_if_set(table, "wrapped_accessor:", wrapped);
 }
 
 void secret_put_rows(struct cli *cli, const json_t *secret, struct table *table)

@@ -53,6 +53,8 @@ void table_header(struct table *table, ...);
 void table_row(struct table *table, ...);
 /* Starts a table of two columns, headed "Key" and "Value". */
 void table_init_key_value(struct table *table, struct arena *arena);
+/* A row of two columns, unless the value is empty. */
+void table_row_if_set(struct table *table, const char *key, const char *value);
 /* One cell more; every `columns` cells make a row. */
 void table_cell(struct table *table, const char *text);
 size_t table_rows(const struct table *table);

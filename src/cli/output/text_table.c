@@ -78,6 +78,12 @@ void table_row(struct table *table, ...)
     va_end(args);
 }
 
+void table_row_if_set(struct table *table, const char *key, const char *value)
+{
+    if (*value != '\0')
+        table_row(table, key, value);
+}
+
 size_t table_rows(const struct table *table)
 {
     return table->cells_used / table->columns - table->has_header;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/file.h"
+#include "base/utf8.h"
 #include "cli/setup/setup.h"
 
 #define FILE_BYTES_MAX (1 << 20)
@@ -34,11 +35,6 @@ static struct setup_file **find(struct setup *setup, const char *path)
     return link;
 }
 
-static const char *skip_byte_order_mark(const char *text)
-{
-    return strncmp(text, "\xef\xbb\xbf", 3) == 0 ? text + 3 : text;
-}
-
 int setup_read(struct setup *setup, const char *path, const char **ret_text, struct err *err)
 {
     const struct setup_file *planned = *find(setup, path);
@@ -51,7 +47,7 @@ int setup_read(struct setup *setup, const char *path, const char **ret_text, str
     if (rc == OK && strlen(buf_str(&text)) != text.len)
         rc = err_set(err, ERR_INVALID, "%s is not a text file in UTF-8", path);
     if (rc == OK)
-        *ret_text = arena_strdup(&setup->cli->arena, skip_byte_order_mark(buf_str(&text)));
+        *ret_text = arena_strdup(&setup->cli->arena, buf_str(&text) + utf8_mark_size(buf_str(&text), text.len));
     buf_close(&text);
     return rc;
 }
