@@ -6,9 +6,9 @@
 
 #include <string.h>
 
-#include "base/clock.h"
 #include "base/failpoint.h"
 #include "base/json.h"
+#include "base/text.h"
 #include "core/context/core_private.h"
 #include "core/records/lease/lease_private.h"
 #include "core/pipeline/request_private.h"
@@ -63,12 +63,10 @@ static const char *accessor_of(struct request *req)
 
 static json_t *info_of(struct request *req, int status)
 {
-    char now[40];
-    clock_format_rfc3339(request_time_ns(req), now, sizeof now);
-    json_t *info = json_pack("{s:I, s:s, s:s, s:i, s:s}", "creation_ttl", (json_int_t)ttl_of(req) * 1000000000,
-                             "creation_time", now, "creation_path",
-                             req->pipeline->rewraps != NULL ? req->pipeline->rewraps->creation_path : req->path,
-                             "status", status, "accessor", accessor_of(req));
+    const char *path = req->pipeline->rewraps != NULL ? req->pipeline->rewraps->creation_path : req->path;
+    json_t *info = json_pack("{s:I, s:o, s:s, s:i, s:s}", "creation_ttl", (json_int_t)ttl_of(req) * 1000000000,
+                             "creation_time", text_time(request_time_ns(req)), "creation_path", path, "status", status,
+                             "accessor", accessor_of(req));
     if (req->content_type != NULL)
         json_object_set_new(info, "content_type", json_string(req->content_type));
     return info;
@@ -183,7 +181,7 @@ static void swap_reply(struct request *req, struct parcel *parcel)
     req->wrap_info = json_incref(parcel->wrap_info);
 }
 
-static int wrap(struct request *req, int (*run)(struct request *req, struct parcel *parcel))
+static int wrap(struct request *req, int (*run)(struct request *req, void *parcel))
 {
     struct parcel parcel;
     if (req->reply_type != NULL)
@@ -200,17 +198,12 @@ static int wrap(struct request *req, int (*run)(struct request *req, struct parc
     return rc;
 }
 
-static int keep_along(struct request *req, struct parcel *parcel)
-{
-    return keep(req, parcel);
-}
-
-static int keep_apart(struct request *req, struct parcel *parcel)
+static int keep_apart(struct request *req, void *parcel)
 {
     struct err err = {0};
     int rc = request_run_within(req->core, req->epoch, req->namespace->id, keep, parcel, &err);
-    if (rc == OK && parcel->req->lease != NULL)
-        parcel->req->lease->state = LEASE_ACTIVE;
+    if (rc == OK && req->lease != NULL)
+        req->lease->state = LEASE_ACTIVE;
     (void)failpoint("wrap.after_keep");
     return rc == OK ? OK : fail_with(req, &err);
 }
@@ -218,7 +211,7 @@ static int keep_apart(struct request *req, struct parcel *parcel)
 enum step_result step_wrap(struct request *req)
 {
     if (is_due(req))
-        req->rc = wrap(req, keep_along);
+        req->rc = wrap(req, keep);
     return NEXT;
 }
 

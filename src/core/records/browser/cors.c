@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "core/records/browser/cors.h"
 
-#include <string.h>
-
 #include "base/buf.h"
 #include "base/json.h"
+#include "base/str.h"
 #include "core/context/core_private.h"
 #include "storage/txn/txn.h"
 
@@ -22,17 +21,10 @@ static const char *const usual_headers[] = {"Content-Type",
                                             "X-Vault-Wrap-TTL",
                                             "X-Requested-With",
                                             "X-Vault-AWS-IAM-Server-ID",
-                                            "X-Vault-Policy-Override"};
+                                            "X-Vault-Policy-Override",
+                                            NULL};
 
 /* ---- Judging ---- */
-
-static bool holds(const json_t *list, const char *text)
-{
-    const json_t *item;
-    size_t i;
-    json_array_foreach(list, i, item) if (strcmp(json_string_value(item), text) == 0) return true;
-    return false;
-}
 
 static const char *joined(const json_t *list, struct arena *arena)
 {
@@ -49,7 +41,7 @@ static void judge(const json_t *config, const char *origin, struct arena *arena,
 {
     const json_t *origins = json_list_at(config, "allowed_origins");
     ret->is_enabled = true;
-    ret->is_allowed = holds(origins, "*") || holds(origins, origin);
+    ret->is_allowed = json_list_has(origins, "*") || json_list_has(origins, origin);
     ret->allows_credentials = json_flag(config, "allow_credentials", false);
     ret->headers = joined(json_list_at(config, "allowed_headers"), arena);
 }
@@ -83,20 +75,12 @@ int cors_read(struct request *req, json_t **ret_config)
     return OK;
 }
 
-static bool is_usual(const char *header)
-{
-    for (size_t i = 0; i < sizeof usual_headers / sizeof usual_headers[0]; i++)
-        if (strcmp(header, usual_headers[i]) == 0)
-            return true;
-    return false;
-}
-
 int cors_settings(struct request *req, json_t **ret_settings)
 {
     int rc = cors_read(req, ret_settings);
     json_t *headers = rc == OK ? json_list_at(*ret_settings, "allowed_headers") : NULL;
     for (size_t i = json_array_size(headers); i-- > 0;)
-        if (is_usual(json_string_value(json_array_get(headers, i))))
+        if (str_is_one_of(json_string_value(json_array_get(headers, i)), usual_headers))
             json_array_remove(headers, i);
     return rc;
 }
@@ -125,7 +109,7 @@ static int check_origins(struct request *req, const json_t *origins)
     if (json_array_size(origins) == 0)
         return fail(req, ERR_INVALID,
                     "1 error occurred:\n\t* at least one origin or the wildcard must be provided\n\n");
-    if (json_array_size(origins) > 1 && holds(origins, "*"))
+    if (json_array_size(origins) > 1 && json_list_has(origins, "*"))
         return fail(
             req, ERR_INVALID,
             "1 error occurred:\n\t* to allow all origins the '*' must be the only value for allowed_origins\n\n");
@@ -140,7 +124,7 @@ int cors_enable(struct request *req, const json_t *origins, const json_t *header
     if (rc != OK)
         return rc;
     json_t *all = json_array();
-    for (size_t i = 0; i < sizeof usual_headers / sizeof usual_headers[0]; i++)
+    for (size_t i = 0; usual_headers[i] != NULL; i++)
         json_array_append_new(all, json_string(usual_headers[i]));
     if (headers != NULL)
         json_array_extend(all, (json_t *)headers);

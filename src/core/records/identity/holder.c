@@ -137,8 +137,7 @@ int holder_groups(struct request *req, const json_t *entity, json_t **ret_direct
     return rc == ERR_NOTFOUND ? fail(req, ERR_CORRUPT, "an entity is in a group that is not there") : rc;
 }
 
-/* All of them in one object, which is the request's. */
-static int all_groups(struct request *req, const json_t *entity, json_t **ret_groups)
+int holder_all_groups(struct request *req, const json_t *entity, json_t **ret_groups)
 {
     json_t *groups, *inherited;
     int rc = holder_groups(req, entity, &groups, &inherited);
@@ -171,7 +170,7 @@ int holder_record_policies(struct request *req, const json_t *entity, json_t **r
     if (json_array_size(json_list_at(entity, "groups")) + json_array_size(json_list_at(entity, "policies")) == 0)
         return OK;
     json_t *all = json_array();
-    int rc = json_array_size(json_list_at(entity, "groups")) > 0 ? all_groups(req, entity, &groups) : OK;
+    int rc = json_array_size(json_list_at(entity, "groups")) > 0 ? holder_all_groups(req, entity, &groups) : OK;
     add_policies(all, entity);
     json_object_foreach(groups, id, group) add_policies(all, group);
     if (rc == OK && json_array_size(all) > 0) {
@@ -249,7 +248,7 @@ static int group_value(struct request *req, const json_t *entity, const char *na
     const char *which = by_id != NULL ? by_id : by_name;
     if (which == NULL)
         return OK;
-    int rc = all_groups(req, entity, &groups);
+    int rc = holder_all_groups(req, entity, &groups);
     if (rc != OK)
         return rc;
     json_object_foreach(groups, id, group)
@@ -270,7 +269,7 @@ static int group_list(struct request *req, const json_t *entity, const char *nam
     bool by_name = strcmp(name, "names") == 0;
     if (!by_name && strcmp(name, "ids") != 0)
         return OK;
-    int rc = all_groups(req, entity, &groups);
+    int rc = holder_all_groups(req, entity, &groups);
     if (rc != OK)
         return rc;
     list = json_array();

@@ -43,6 +43,8 @@ int holder_record_policies(struct request *req, const json_t *entity, json_t **r
  * them. New references.
  */
 int holder_groups(struct request *req, const json_t *entity, json_t **ret_direct, json_t **ret_inherited) MUST_CHECK;
+/* All of them in one object, which is the request's. */
+int holder_all_groups(struct request *req, const json_t *entity, json_t **ret_groups) MUST_CHECK;
 
 /*
  * What a template stands for, "identity.entity.metadata.team" for one: a string, and for what has several an object or

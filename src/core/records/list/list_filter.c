@@ -104,10 +104,10 @@ static bool is_list(const json_t *data)
            json_object_size(data) == 1 + (info != NULL);
 }
 
-static int filter_data(struct filter *filter, const json_t *data, json_t **ret_data)
+static json_t *filter_data(struct filter *filter, const json_t *data)
 {
-    json_t *keys = json_array(), *info = json_object(), *name;
     const json_t *infos = json_object_get(data, "key_info");
+    json_t *keys = json_array(), *info = infos != NULL ? json_object() : NULL, *name;
     size_t i;
     json_array_foreach(json_object_get(data, "keys"), i, name)
     {
@@ -116,17 +116,12 @@ static int filter_data(struct filter *filter, const json_t *data, json_t **ret_d
         json_array_append(keys, name);
         json_object_set(info, json_string_value(name), json_object_get(infos, json_string_value(name)));
     }
-    *ret_data = json_pack("{s:o}", "keys", keys);
-    if (infos != NULL)
-        json_object_set(*ret_data, "key_info", info);
-    json_decref(info);
-    return filter->rc;
+    return json_pack("{s:o, s:o*}", "keys", keys, "key_info", info);
 }
 
 int list_filter_reply(struct request *req)
 {
     struct filter filter;
-    json_t *shown;
     if (req->names_filter == NULL || req->is_filtered || !reply_has_body(req))
         return OK;
     const json_t *data = reply_tree(req);
@@ -140,7 +135,6 @@ int list_filter_reply(struct request *req)
     int rc = begin(&filter, req);
     if (rc != OK)
         return rc;
-    (void)filter_data(&filter, data, &shown);
-    reply_data(req, shown);
+    reply_data(req, filter_data(&filter, data));
     return end(&filter);
 }

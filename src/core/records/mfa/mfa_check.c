@@ -20,18 +20,12 @@ struct person {
 
 static int find_person(struct request *req, const char *entity_id, struct person *ret)
 {
-    json_t *inherited;
     if (entity_id[0] == '\0')
         return OK;
     int rc = holder_find(req, entity_id, &ret->entity);
     if (rc == OK)
-        rc = holder_groups(req, ret->entity, &ret->groups, &inherited);
-    if (rc != OK)
-        return rc == ERR_NOTFOUND ? fail(req, ERR_DENIED, "permission denied") : rc;
-    request_own(req, ret->groups);
-    json_object_update(ret->groups, inherited);
-    json_decref(inherited);
-    return OK;
+        rc = holder_all_groups(req, ret->entity, &ret->groups);
+    return rc == ERR_NOTFOUND ? fail(req, ERR_DENIED, "permission denied") : rc;
 }
 
 static bool names_one_of(const json_t *ids, const json_t *groups)

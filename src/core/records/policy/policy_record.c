@@ -84,8 +84,6 @@ int policy_record_load(struct request *req, const char *name, struct policy_reco
     if (!policy_name_is_valid(name))
         return ERR_NOTFOUND;
     int rc = txn_get_shared(req->txn, policy_path(req, name), &stored);
-    if (rc == ERR_NOTFOUND)
-        return rc;
     if (rc != OK)
         return rc;
     *ret_record = (struct policy_record){
