@@ -52,20 +52,18 @@ int lease_wish_ends_abroad(struct request *req, const char *token_hash)
 {
     const char *dir = abroad_dir(req, token_hash);
     bool has_any = false;
-    json_t *realms, *realm;
-    size_t i;
+    json_t *realms;
     int rc = txn_has_dir(req->txn, dir, &has_any);
     if (rc != OK || !has_any)
         return rc;
     if ((rc = txn_list(req->txn, dir, NULL, 0, &realms)) != OK)
         return rc;
     request_own(req, realms);
-    json_array_foreach(realms, i, realm)
-    {
+    for (size_t i = 0; rc == OK && i < json_array_size(realms); i++) {
+        const char *realm = json_string_value(json_array_get(realms, i));
+        rc = wish(req, realm, "l:", token_hash, "");
         if (rc == OK)
-            rc = wish(req, json_string_value(realm), "l:", token_hash, "");
-        if (rc == OK)
-            rc = txn_delete(req->txn, arena_join(&req->arena, dir, json_string_value(realm), NULL));
+            rc = txn_delete(req->txn, arena_join(&req->arena, dir, realm, NULL));
     }
     return rc;
 }
@@ -131,18 +129,14 @@ int lease_take_wishes(struct request *req, void *realm)
 {
     const char *dir = arena_join(&req->arena, WISHED, realm, "/", NULL);
     bool has_any = false;
-    json_t *names, *name;
-    size_t i;
+    json_t *names;
     int rc = txn_has_dir(req->txn, dir, &has_any);
     if (rc != OK || !has_any)
         return rc;
     if ((rc = txn_list_some(req->txn, dir, WISHES_AT_ONCE, &names)) != OK)
         return rc;
     request_own(req, names);
-    json_array_foreach(names, i, name)
-    {
-        if (rc == OK)
-            rc = take(req, realm, json_string_value(name));
-    }
+    for (size_t i = 0; rc == OK && i < json_array_size(names); i++)
+        rc = take(req, realm, json_string_value(json_array_get(names, i)));
     return rc;
 }

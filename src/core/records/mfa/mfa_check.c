@@ -227,17 +227,12 @@ static int check_enforcement(struct check *check, const json_t *enforcement)
 int mfa_check(struct request *req, const json_t *due, const char *entity_id, const json_t *factors)
 {
     struct check check = {.req = req, .entity_id = entity_id, .factors = factors, .passed = json_object()};
-    const json_t *enforcement;
-    size_t i;
     request_own(req, check.passed);
     int rc = mfa_usable_methods(req, &check.methods);
     if (rc == OK)
         rc = mfa_keys(req, entity_id, &check.keys);
-    json_array_foreach(due, i, enforcement)
-    {
-        if (rc == OK)
-            rc = check_enforcement(&check, enforcement);
-    }
+    for (size_t i = 0; rc == OK && i < json_array_size(due); i++)
+        rc = check_enforcement(&check, json_array_get(due, i));
     return rc == OK && json_object_size(check.passed) > 0 ? mfa_keys_put(req, entity_id, check.keys) : rc;
 }
 

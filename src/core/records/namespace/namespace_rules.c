@@ -104,19 +104,15 @@ static int count_child(struct request *req, const char *parent_id, const char *n
 /* Adds to n. */
 static int count_below(struct request *req, const char *id, int64_t *n)
 {
-    json_t *names, *name;
-    size_t i;
+    json_t *names;
     if (namespace_has_seal(id))
         return count_in_realm(req, id, n);
     int rc = txn_list(req->txn, namespace_child_path(req, id, ""), NULL, 0, &names);
     if (rc != OK)
         return rc;
     request_own(req, names);
-    json_array_foreach(names, i, name)
-    {
-        if (rc == OK)
-            rc = count_child(req, id, json_string_value(name), n);
-    }
+    for (size_t i = 0; rc == OK && i < json_array_size(names); i++)
+        rc = count_child(req, id, json_string_value(json_array_get(names, i)), n);
     return rc;
 }
 
