@@ -2,7 +2,6 @@
 /*
  * envelope.c — the body of an answer: the envelope that clients expect around the data, or the errors.
  */
-
 #include "base/json.h"
 #include "base/json_text.h"
 #include "base/str.h"
