@@ -5,17 +5,14 @@
  */
 #include <openssl/evp.h>
 #include <openssl/pem.h>
-#include <openssl/rsa.h>
 #include <string.h>
 
 #include "base/encoding.h"
+#include "crypto/key_wrap.h"
 #include "crypto/pem.h"
-#include "base/secret.h"
 #include "cli/client/api.h"
 #include "cli/data_args.h"
 #include "cli/options.h"
-
-#define AES_SIZE 32
 
 /* ---- The key, as it was given ---- */
 
@@ -42,54 +39,12 @@ static int read_key(struct cli *cli, const char *given, struct buf *ret_key, str
 
 /* ---- Wrapping ---- */
 
-static bool wrap_aes(EVP_PKEY *wrapping, const unsigned char *aes, struct buf *ret)
-{
-    size_t len = (size_t)EVP_PKEY_get_size(wrapping);
-    EVP_PKEY_CTX *ctx = EVP_PKEY_CTX_new_from_pkey(NULL, wrapping, NULL);
-    buf_reserve(ret, len);
-    bool done = ctx != NULL && EVP_PKEY_encrypt_init(ctx) == 1 &&
-                EVP_PKEY_CTX_set_rsa_padding(ctx, RSA_PKCS1_OAEP_PADDING) == 1 &&
-                EVP_PKEY_CTX_set_rsa_oaep_md(ctx, EVP_sha256()) == 1 &&
-                EVP_PKEY_encrypt(ctx, ret->data, &len, aes, AES_SIZE) == 1;
-    ret->len = done ? len : 0;
-    EVP_PKEY_CTX_free(ctx);
-    return done;
-}
-
-static bool wrap_key(const unsigned char *aes, const struct buf *key, struct buf *ret)
-{
-    int n = 0, more = 0;
-    EVP_CIPHER_CTX *ctx = EVP_CIPHER_CTX_new();
-    if (ctx == NULL)
-        return false;
-    EVP_CIPHER_CTX_set_flags(ctx, EVP_CIPHER_CTX_FLAG_WRAP_ALLOW);
-    buf_reserve(ret, key->len + 32);
-    bool done = EVP_EncryptInit_ex(ctx, EVP_aes_256_wrap_pad(), NULL, aes, NULL) == 1 &&
-                EVP_EncryptUpdate(ctx, ret->data + ret->len, &n, key->data, (int)key->len) == 1 &&
-                EVP_EncryptFinal_ex(ctx, ret->data + ret->len + n, &more) == 1;
-    ret->len += done ? (size_t)(n + more) : 0;
-    EVP_CIPHER_CTX_free(ctx);
-    return done;
-}
-
 /* In base64; NULL when the public key is none. */
 static json_t *wrap(const char *public_key, const struct buf *key)
 {
-    unsigned char aes[AES_SIZE];
-    struct buf wrapped = BUF_INIT;
-    json_t *text = NULL;
     BIO *bio = pem_open(public_key, strlen(public_key));
     EVP_PKEY *wrapping = PEM_read_bio_PUBKEY(bio, NULL, NULL, NULL);
-    random_bytes(aes, sizeof aes);
-    if (wrapping != NULL && wrap_aes(wrapping, aes, &wrapped) && wrap_key(aes, key, &wrapped)) {
-        struct buf base64 = BUF_INIT;
-        buf_reserve(&base64, BASE64_SIZE(wrapped.len));
-        base64_encode(wrapped.data, wrapped.len, (char *)base64.data);
-        text = json_string((const char *)base64.data);
-        buf_close(&base64);
-    }
-    secret_wipe(aes, sizeof aes);
-    buf_close(&wrapped);
+    json_t *text = wrapping != NULL ? key_wrap_rsa_aes(wrapping, EVP_sha256(), key) : NULL;
     EVP_PKEY_free(wrapping);
     BIO_free(bio);
     return text;

@@ -3,16 +3,13 @@
  * byok.c — a key for another mount, here or elsewhere: encrypted with the public key that it gives for that
  * (wrapping_key), in the way that import.c takes.
  */
-#include <openssl/rsa.h>
 #include <openssl/x509.h>
 #include <string.h>
 
 #include "base/json.h"
-#include "base/secret.h"
 #include "core/engine/request.h"
+#include "crypto/key_wrap.h"
 #include "secrets/transit/transit_private.h"
-
-#define AES_SIZE 32
 
 /* A key of bytes as it is, the others as PKCS #8. */
 static bool put_secret(const struct key_type *type, const json_t *version, struct buf *ret)
@@ -31,48 +28,12 @@ static bool put_secret(const struct key_type *type, const json_t *version, struc
     return len > 0;
 }
 
-static bool put_aes_key(EVP_PKEY *to, const EVP_MD *digest, const unsigned char *aes_key, struct buf *ret)
-{
-    size_t len = (size_t)EVP_PKEY_get_size(to);
-    buf_reserve(ret, len);
-    EVP_PKEY_CTX *ctx = EVP_PKEY_CTX_new_from_pkey(NULL, to, NULL);
-    bool done = ctx != NULL && EVP_PKEY_encrypt_init(ctx) == 1 &&
-                EVP_PKEY_CTX_set_rsa_padding(ctx, RSA_PKCS1_OAEP_PADDING) == 1 &&
-                EVP_PKEY_CTX_set_rsa_oaep_md(ctx, digest) == 1 &&
-                EVP_PKEY_encrypt(ctx, ret->data + ret->len, &len, aes_key, AES_SIZE) == 1;
-    EVP_PKEY_CTX_free(ctx);
-    ret->len += done ? len : 0;
-    return done;
-}
-
-static bool put_wrapped(const unsigned char *aes_key, const struct buf *secret, struct buf *ret)
-{
-    int n = 0, more = 0;
-    EVP_CIPHER_CTX *ctx = EVP_CIPHER_CTX_new();
-    if (ctx == NULL)
-        return false;
-    EVP_CIPHER_CTX_set_flags(ctx, EVP_CIPHER_CTX_FLAG_WRAP_ALLOW);
-    buf_reserve(ret, secret->len + 16);
-    bool done = EVP_EncryptInit_ex(ctx, EVP_aes_256_wrap_pad(), NULL, aes_key, NULL) == 1 &&
-                EVP_EncryptUpdate(ctx, ret->data + ret->len, &n, secret->data, (int)secret->len) == 1 &&
-                EVP_EncryptFinal_ex(ctx, ret->data + ret->len + n, &more) == 1;
-    EVP_CIPHER_CTX_free(ctx);
-    ret->len += done ? (size_t)(n + more) : 0;
-    return done;
-}
-
 /* A new reference; NULL: there is no private part, or it does not go into such a key. */
 static json_t *wrapped_text(const struct key_type *type, const json_t *version, EVP_PKEY *to, const EVP_MD *digest)
 {
-    struct buf secret = BUF_INIT, wrapped = BUF_INIT;
-    unsigned char aes_key[AES_SIZE];
-    random_bytes(aes_key, sizeof aes_key);
-    bool done = put_secret(type, version, &secret) && put_aes_key(to, digest, aes_key, &wrapped) &&
-                put_wrapped(aes_key, &secret, &wrapped);
-    json_t *text = done ? text_base64(wrapped.data, wrapped.len) : NULL;
-    secret_wipe(aes_key, sizeof aes_key);
+    struct buf secret = BUF_INIT;
+    json_t *text = put_secret(type, version, &secret) ? key_wrap_rsa_aes(to, digest, &secret) : NULL;
     buf_close(&secret);
-    buf_close(&wrapped);
     return text;
 }
 
