@@ -50,14 +50,10 @@ static const char *address_of(struct request *req, const char *text)
 static int roles_of_any(struct request *req, json_t **ret_roles)
 {
     json_t *config;
-    int rc = mount_get(req, ANY_ADDRESS, &config);
-    if (rc == ERR_NOTFOUND)
-        config = json_pack("{s:[]}", "roles");
-    else if (rc != OK)
-        return rc;
-    request_own(req, config);
-    *ret_roles = json_list_at(config, "roles");
-    return OK;
+    int rc = mount_get_settings(req, ANY_ADDRESS, "{\"roles\": []}", &config);
+    if (rc == OK)
+        *ret_roles = json_list_at(config, "roles");
+    return rc;
 }
 
 static bool has_address(struct request *req, const json_t *role, const char *address)

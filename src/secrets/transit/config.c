@@ -6,29 +6,14 @@
 
 #define CACHE_SIZE_MIN 10
 
-/* What a record of the settings holds at a name; fallback when nobody has set it. */
-static int load(struct request *req, const char *path, const char *name, json_t *fallback, json_t **ret_value)
-{
-    json_t *record;
-    request_own(req, fallback);
-    int rc = mount_get(req, path, &record);
-    if (rc == ERR_NOTFOUND) {
-        *ret_value = fallback;
-        return OK;
-    }
-    if (rc != OK)
-        return rc;
-    request_own(req, record);
-    *ret_value = json_object_get(record, name);
-    return OK;
-}
+static const char default_keys[] = "{\"disable_upsert\": false}";
 
-static int answer(struct request *req, const char *path, const char *name, json_t *fallback)
+static int answer(struct request *req, const char *path, const char *name, const char *defaults)
 {
-    json_t *value;
-    int rc = load(req, path, name, fallback, &value);
+    json_t *config;
+    int rc = mount_get_settings(req, path, defaults, &config);
     if (rc == OK)
-        reply_data(req, json_pack("{s:O}", name, value));
+        reply_data(req, json_pack("{s:O}", name, json_object_get(config, name)));
     return rc;
 }
 
@@ -45,15 +30,15 @@ static int store(struct request *req, const char *path, const char *name, json_t
 
 int config_allows_upsert(struct request *req, bool *ret_allows)
 {
-    json_t *value = NULL;
-    int rc = load(req, "config/keys", "disable_upsert", json_false(), &value);
-    *ret_allows = !json_is_true(value);
+    json_t *config;
+    int rc = mount_get_settings(req, "config/keys", default_keys, &config);
+    *ret_allows = !json_is_true(json_object_get(config, "disable_upsert"));
     return rc;
 }
 
 int transit_config_read(struct request *req)
 {
-    return answer(req, "config/keys", "disable_upsert", json_false());
+    return answer(req, "config/keys", "disable_upsert", default_keys);
 }
 
 int transit_config_write(struct request *req)
@@ -65,7 +50,7 @@ int transit_config_write(struct request *req)
  * it. */
 int transit_cache_read(struct request *req)
 {
-    return answer(req, "config/cache", "size", json_integer(0));
+    return answer(req, "config/cache", "size", "{\"size\": 0}");
 }
 
 int transit_cache_write(struct request *req)
