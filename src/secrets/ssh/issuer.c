@@ -137,18 +137,13 @@ int ssh_ca_write(struct request *req)
 
 /* ---- Those that are there ---- */
 
-int ssh_ca_read(struct request *req)
+int ssh_issuer_read(struct request *req)
 {
     json_t *issuer;
     int rc = find(req, &issuer);
     if (rc == OK)
         reply_data(req, describe(issuer));
     return rc;
-}
-
-int ssh_issuer_read(struct request *req)
-{
-    return ssh_ca_read(req);
 }
 
 int ssh_issuer_public(struct request *req)

@@ -18,7 +18,7 @@ static const struct route routes[] = {
     {"issue/@role", OP_UPDATE, ssh_issue, 0, "Generate an SSH key pair and sign it.", ssh_issue_fields, NULL},
 
     /* Who signs. */
-    {"config/ca", OP_READ, ssh_ca_read, 0, "Read the default issuer.", NULL, NULL},
+    {"config/ca", OP_READ, ssh_issuer_read, 0, "Read the default issuer.", NULL, NULL},
     {"config/ca", OP_UPDATE, ssh_ca_write, 0, "Generate or import an issuer and make it the default.", ssh_ca_fields,
      NULL},
     {"config/ca", OP_DELETE, ssh_ca_delete, 0, "Delete all issuers and their keys.", NULL, NULL},

@@ -117,7 +117,6 @@ int ssh_role_write(struct request *req);
 int ssh_role_delete(struct request *req);
 int ssh_role_list(struct request *req);
 
-int ssh_ca_read(struct request *req);
 int ssh_ca_write(struct request *req);
 int ssh_ca_delete(struct request *req);
 int ssh_issuer_read(struct request *req);

@@ -75,7 +75,7 @@ static json_t *versions_of(struct request *req, const json_t *key, json_t **ret_
     return keys;
 }
 
-static json_t *policy_of(struct request *req, const json_t *key, json_t *keys)
+static json_t *policy_of(const json_t *key, json_t *keys)
 {
     static const char *const same[] = {"name",
                                        "derived",
@@ -87,7 +87,6 @@ static json_t *policy_of(struct request *req, const json_t *key, json_t *keys)
                                        "latest_version",
                                        "min_available_version",
                                        "key_size"};
-    (void)req;
     json_t *policy = json_pack(
         "{s:o, s:I, s:i, s:i, s:O, s:O, s:o?, s:o?, s:s, s:s, s:I, s:b, s:b, s:b, s:b}", "keys", keys, "type",
         key_type_number(key_type_of(key)), "kdf", json_flag(key, "derived", false) && !key_counts(key) ? 1 : 0,
@@ -124,7 +123,7 @@ int transit_backup(struct request *req)
     if (rc != OK)
         return rc;
     json_t *keys = versions_of(req, key, &archive);
-    json_t *tree = json_pack("{s:o, s:{s:o}}", "policy", policy_of(req, key, keys), "archived_keys", "keys", archive);
+    json_t *tree = json_pack("{s:o, s:{s:o}}", "policy", policy_of(key, keys), "archived_keys", "keys", archive);
     struct buf text = BUF_INIT;
     backup_write(tree, &text);
     reply_data(req, json_pack("{s:o}", "backup", text_base64(text.data, text.len)));

@@ -100,11 +100,9 @@ static int verify_item(struct key_batch *batch, const json_t *item, struct item_
                        struct err *err)
 {
     struct buf input = BUF_INIT;
-    bool is_valid = false;
     int rc = read_input(item, "missing input", &input, err);
     if (rc == OK)
-        rc = check(batch->key, item, arg, &input, &is_valid, err);
-    result->is_valid = is_valid;
+        rc = check(batch->key, item, arg, &input, &result->is_valid, err);
     result->has_valid = true;
     buf_close(&input);
     return rc;

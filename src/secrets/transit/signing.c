@@ -147,9 +147,10 @@ int transit_sign(struct request *req)
 
 /* ---- Verifying ---- */
 
-static int verify(const struct key_batch *batch, const json_t *item, const struct signature_options *options,
-                  bool *ret_is_valid, struct err *err)
+static int verify_item(struct key_batch *batch, const json_t *item, struct item_result *result, const void *arg,
+                       struct err *err)
 {
+    const struct signature_options *options = arg;
     struct buf input = BUF_INIT, context = BUF_INIT, signature = BUF_INIT;
     int64_t version = 0;
     int rc = read_item(item, &input, &context, err);
@@ -157,20 +158,11 @@ static int verify(const struct key_batch *batch, const json_t *item, const struc
         rc = versioned_read(batch->key, &versioned_signature, json_str(item, "signature", ""), options->is_jws,
                             &version, &signature, err);
     if (rc == OK)
-        rc = signature_check(batch, version, &context, &input, options, &signature, ret_is_valid, err);
+        rc = signature_check(batch, version, &context, &input, options, &signature, &result->is_valid, err);
+    result->has_valid = true;
     buf_close(&input);
     buf_close(&context);
     buf_close(&signature);
-    return rc;
-}
-
-static int verify_item(struct key_batch *batch, const json_t *item, struct item_result *result, const void *arg,
-                       struct err *err)
-{
-    bool is_valid = false;
-    int rc = verify(batch, item, arg, &is_valid, err);
-    result->is_valid = is_valid;
-    result->has_valid = true;
     return rc;
 }
 
