@@ -89,10 +89,7 @@ int answer_warn_of_urls(struct request *req)
 {
     json_t *urls;
     int rc = issuer_urls(req, NULL, &urls);
-    for (size_t i = 0; rc == OK && url_kinds[i] != NULL; i++)
-        if (json_array_size(json_list_at(urls, url_kinds[i])) > 0 || json_flag(urls, "enable_templating", false))
-            return OK;
-    if (rc == OK)
+    if (rc == OK && !urls_are_set(urls) && !json_flag(urls, "enable_templating", false))
         reply_warn(req, "certificates will not contain the URLs of their issuer and its revocation list: set these "
                         "with config/urls");
     return rc;

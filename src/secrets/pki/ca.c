@@ -175,26 +175,17 @@ int pki_root_generate(struct request *req)
     return end(req, &making, data, rc);
 }
 
-static int forget_issuer(struct request *req, const json_t *item, bool *ret_was_default)
-{
-    return item_delete(req, &issuer_items, item, ret_was_default);
-}
-
 int pki_root_delete(struct request *req)
 {
-    static const struct {
-        const struct item_kind *kind;
-        int (*forget)(struct request *req, const json_t *item, bool *ret_was_default);
-    } kinds[] = {{&issuer_items, forget_issuer}, {&key_items, key_forget}};
-    json_t *items, *item;
+    json_t *issuers, *keys;
     bool was_default;
-    size_t at;
-    int rc = OK;
-    for (size_t i = 0; rc == OK && i < sizeof kinds / sizeof kinds[0]; i++) {
-        rc = item_all(req, kinds[i].kind, &items);
-        if (rc == OK)
-            json_array_foreach(items, at, item) rc = rc == OK ? kinds[i].forget(req, item, &was_default) : rc;
-    }
+    int rc = item_all(req, &issuer_items, &issuers);
+    for (size_t i = 0; rc == OK && i < json_array_size(issuers); i++)
+        rc = item_delete(req, &issuer_items, json_array_get(issuers, i), &was_default);
+    if (rc == OK)
+        rc = item_all(req, &key_items, &keys);
+    for (size_t i = 0; rc == OK && i < json_array_size(keys); i++)
+        rc = key_forget(req, json_array_get(keys, i), &was_default);
     reply_warn(
         req, "all issuers and all keys of this mount are gone; to delete one of them, delete issuer/:ref or key/:ref");
     return rc;

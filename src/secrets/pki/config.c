@@ -5,6 +5,15 @@
 #include "base/duration.h"
 #include "secrets/pki/pki_private.h"
 
+int pki_config_reply(struct request *req, const char *path, const char *defaults)
+{
+    json_t *config;
+    int rc = mount_get_settings(req, path, defaults, &config);
+    if (rc == OK)
+        reply_data(req, json_incref(config));
+    return rc;
+}
+
 static int save(struct request *req, const char *path, json_t *config)
 {
     int rc = mount_put(req, path, config);
@@ -22,11 +31,7 @@ static const char usual_cluster[] = "{\"path\": \"\", \"aia_path\": \"\"}";
 
 int pki_config_urls_read(struct request *req)
 {
-    json_t *config;
-    int rc = mount_get_settings(req, "config/urls", usual_urls, &config);
-    if (rc == OK)
-        reply_data(req, json_incref(config));
-    return rc;
+    return pki_config_reply(req, "config/urls", usual_urls);
 }
 
 int pki_config_urls_write(struct request *req)
@@ -53,11 +58,7 @@ int pki_config_urls_write(struct request *req)
 
 int pki_config_cluster_read(struct request *req)
 {
-    json_t *config;
-    int rc = mount_get_settings(req, "config/cluster", usual_cluster, &config);
-    if (rc == OK)
-        reply_data(req, json_incref(config));
-    return rc;
+    return pki_config_reply(req, "config/cluster", usual_cluster);
 }
 
 int pki_config_cluster_write(struct request *req)
@@ -98,11 +99,7 @@ int64_t config_seconds(const json_t *config, const char *name)
 
 int pki_config_crl_read(struct request *req)
 {
-    json_t *config;
-    int rc = crl_config(req, &config);
-    if (rc == OK)
-        reply_data(req, json_incref(config));
-    return rc;
+    return pki_config_reply(req, "config/crl", usual_crl);
 }
 
 static int check_durations(struct request *req, const json_t *config)

@@ -29,19 +29,9 @@ static bool is_to_keep(const struct request *req)
     return req->reruns < TRIES;
 }
 
-static const char *list_path(struct request *req, const struct ca *ca)
+static const char *path_in(struct request *req, const char *dir, const struct ca *ca)
 {
-    return arena_join(&req->arena, "lists/", json_str(ca->issuer, "authority", ""), NULL);
-}
-
-static const char *size_path(struct request *req, const struct ca *ca)
-{
-    return arena_join(&req->arena, "sizes/", json_str(ca->issuer, "authority", ""), NULL);
-}
-
-static const char *delta_path(struct request *req, const struct ca *ca)
-{
-    return arena_join(&req->arena, "deltas/", json_str(ca->issuer, "authority", ""), NULL);
+    return arena_join(&req->arena, dir, json_str(ca->issuer, "authority", ""), NULL);
 }
 
 static const char *unlisted_dir(struct request *req, const struct ca *ca)
@@ -223,8 +213,8 @@ static int keep(struct request *req, const struct ca *ca, bool is_delta, const j
 {
     if (!is_to_keep(req))
         return OK;
-    int rc = mount_put(req, is_delta ? delta_path(req, ca) : list_path(req, ca), list);
-    return rc == OK && !is_delta ? mount_put_new(req, size_path(req, ca), json_integer(size)) : rc;
+    int rc = mount_put(req, path_in(req, is_delta ? "deltas/" : "lists/", ca), list);
+    return rc == OK && !is_delta ? mount_put_new(req, path_in(req, "sizes/", ca), json_integer(size)) : rc;
 }
 
 /* base: the number of the list that this one adds to; 0: it is complete. */
@@ -331,7 +321,7 @@ static int is_behind(struct request *req, const struct ca *ca, const json_t *con
 static int check_size(struct request *req, const struct ca *ca)
 {
     json_t *size = NULL;
-    int rc = mount_get(req, size_path(req, ca), &size);
+    int rc = mount_get(req, path_in(req, "sizes/", ca), &size);
     bool is_long = json_integer_value(size) > LONG_LIST;
     json_decref(size);
     return rc == OK && is_long ? request_takes_time(req) : rc == ERR_NOTFOUND ? OK : rc;
@@ -344,7 +334,7 @@ static int get_list(struct request *req, const struct ca *ca, const json_t *conf
     int rc = check_size(req, ca);
     if (rc != OK)
         return rc;
-    rc = mount_get(req, list_path(req, ca), &list);
+    rc = mount_get(req, path_in(req, "lists/", ca), &list);
     if (rc == OK) {
         request_own(req, list);
         is_old = is_ending(req, list);
@@ -359,7 +349,7 @@ static int get_list(struct request *req, const struct ca *ca, const json_t *conf
 static int get_delta(struct request *req, const struct ca *ca, const json_t *config, json_t **ret_list)
 {
     int64_t base = json_int(*ret_list, "number", 0);
-    int rc = mount_get(req, delta_path(req, ca), ret_list);
+    int rc = mount_get(req, path_in(req, "deltas/", ca), ret_list);
     if (rc == OK)
         request_own(req, *ret_list);
     if (rc == OK && json_int(*ret_list, "base", 0) == base && !is_ending(req, *ret_list))

@@ -137,9 +137,7 @@ static bool put_constraints(struct request *req, const struct order *order, X509
     if (!order->is_ca && !json_flag(order->role, "basic_constraints_valid_for_non_ca", false) &&
         !looks_like_ca(certificate))
         return true;
-    BASIC_CONSTRAINTS *constraints = BASIC_CONSTRAINTS_new();
-    if (constraints == NULL)
-        abort();
+    BASIC_CONSTRAINTS *constraints = must_have(BASIC_CONSTRAINTS_new());
     constraints->ca = order->is_ca ? 0xff : 0;
     if (order->is_ca && length >= 0) {
         constraints->pathlen = ASN1_INTEGER_new();
@@ -204,9 +202,7 @@ static bool put_own_id(const char *hex, X509 *certificate)
 AUTHORITY_KEYID *authority_id(X509 *issuer)
 {
     const ASN1_OCTET_STRING *id = X509_get0_subject_key_id(issuer);
-    AUTHORITY_KEYID *authority = AUTHORITY_KEYID_new();
-    if (authority == NULL)
-        abort();
+    AUTHORITY_KEYID *authority = must_have(AUTHORITY_KEYID_new());
     authority->keyid = id != NULL ? ASN1_OCTET_STRING_dup(id) : hash_of_key(issuer);
     return authority;
 }
@@ -265,9 +261,7 @@ static void add_access(AUTHORITY_INFO_ACCESS *access, int nid, const json_t *url
     GENERAL_NAMES *names = names_of_urls(urls);
     GENERAL_NAME *name;
     while ((name = sk_GENERAL_NAME_shift(names)) != NULL) {
-        ACCESS_DESCRIPTION *description = ACCESS_DESCRIPTION_new();
-        if (description == NULL)
-            abort();
+        ACCESS_DESCRIPTION *description = must_have(ACCESS_DESCRIPTION_new());
         description->method = OBJ_nid2obj(nid);
         GENERAL_NAME_free(description->location);
         description->location = name;

@@ -87,16 +87,21 @@ static void push(GENERAL_NAMES *names, int type, void *value)
     GENERAL_NAME_set0_value(name, type, value);
 }
 
+ASN1_IA5STRING *ia5_string_new(const char *text)
+{
+    ASN1_IA5STRING *string = ASN1_IA5STRING_new();
+    if (string == NULL || ASN1_STRING_set(string, text, -1) != 1)
+        abort();
+    return string;
+}
+
 static void push_texts(GENERAL_NAMES *names, int type, const json_t *texts)
 {
     json_t *text;
     size_t i;
     json_array_foreach(texts, i, text)
     {
-        ASN1_IA5STRING *string = ASN1_IA5STRING_new();
-        if (string == NULL || ASN1_STRING_set(string, json_string_value(text), -1) != 1)
-            abort();
-        push(names, type, string);
+        push(names, type, ia5_string_new(json_string_value(text)));
     }
 }
 
@@ -124,11 +129,9 @@ static void push_others(GENERAL_NAMES *names, const json_t *others)
 
 GENERAL_NAMES *names_of_order(const struct order *order)
 {
-    GENERAL_NAMES *names = sk_GENERAL_NAME_new_null();
+    GENERAL_NAMES *names = must_have(sk_GENERAL_NAME_new_null());
     json_t *address;
     size_t i;
-    if (names == NULL)
-        abort();
     push_others(names, order->others);
     push_texts(names, GEN_DNS, order->dns);
     push_texts(names, GEN_EMAIL, order->emails);
@@ -139,9 +142,7 @@ GENERAL_NAMES *names_of_order(const struct order *order)
 
 GENERAL_NAMES *names_of_urls(const json_t *urls)
 {
-    GENERAL_NAMES *names = sk_GENERAL_NAME_new_null();
-    if (names == NULL)
-        abort();
+    GENERAL_NAMES *names = must_have(sk_GENERAL_NAME_new_null());
     push_texts(names, GEN_URI, urls);
     return names;
 }

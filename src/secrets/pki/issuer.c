@@ -208,15 +208,23 @@ int issuer_of(struct request *req, X509 *certificate, const char **ret_authority
     return OK;
 }
 
+/* The last issuer whose member has this value; NULL when there is none. */
+static int find_by(struct request *req, const char *member, const char *value, json_t **ret_issuer)
+{
+    json_t *issuers;
+    *ret_issuer = NULL;
+    int rc = item_all(req, &issuer_items, &issuers);
+    for (size_t i = 0; rc == OK && i < json_array_size(issuers); i++)
+        if (json_str_is(json_array_get(issuers, i), member, value))
+            *ret_issuer = json_array_get(issuers, i);
+    return rc;
+}
+
 int issuer_with(struct request *req, const char *authority, const char **ret_id)
 {
-    json_t *issuers, *issuer;
-    size_t i;
-    *ret_id = "";
-    int rc = item_all(req, &issuer_items, &issuers);
-    if (rc == OK)
-        json_array_foreach(issuers, i, issuer) if (strcmp(json_str(issuer, "authority", ""), authority) == 0) *ret_id =
-            json_str(issuer, "id", "");
+    json_t *issuer;
+    int rc = find_by(req, "authority", authority, &issuer);
+    *ret_id = json_str(issuer, "id", "");
     return rc;
 }
 
@@ -271,18 +279,6 @@ static json_t *issuer_new(X509 *certificate, const char *id, const char *name)
                      "revocation_signature_algorithm", "", "revoked_ns", 0);
 }
 
-/* The one with the very same certificate; NULL when there is none. */
-static int find_same(struct request *req, const char *der, json_t **ret_issuer)
-{
-    json_t *issuers, *issuer;
-    size_t i;
-    *ret_issuer = NULL;
-    int rc = item_all(req, &issuer_items, &issuers);
-    if (rc == OK)
-        json_array_foreach(issuers, i, issuer) if (strcmp(json_str(issuer, "der", ""), der) == 0) *ret_issuer = issuer;
-    return rc;
-}
-
 int issuer_keep(struct request *req, X509 *certificate, const char *id, const char *name, json_t **ret_issuer,
                 bool *ret_is_new)
 {
@@ -294,7 +290,7 @@ int issuer_keep(struct request *req, X509 *certificate, const char *id, const ch
     if (issuer == NULL)
         return fail(req, ERR_INVALID, "the certificate cannot be read");
     request_own(req, issuer);
-    int rc = find_same(req, json_str(issuer, "der", ""), ret_issuer);
+    int rc = find_by(req, "der", json_str(issuer, "der", ""), ret_issuer);
     *ret_is_new = rc == OK && *ret_issuer == NULL;
     if (!*ret_is_new)
         return rc;

@@ -37,13 +37,11 @@ static json_t *usage_text(const json_t *issuer)
 
 static void put_urls(const json_t *issuer, json_t *data)
 {
-    bool has_own = false;
     for (size_t i = 0; url_kinds[i] != NULL; i++) {
         json_t *urls = json_list_at(issuer, url_kinds[i]);
-        has_own = has_own || json_array_size(urls) > 0;
         json_object_set_new(data, url_kinds[i], urls != NULL ? json_incref(urls) : json_array());
     }
-    if (has_own)
+    if (urls_are_set(issuer))
         json_object_set_new(data, "enable_aia_url_templating",
                             json_boolean(json_flag(issuer, "enable_aia_url_templating", false)));
 }

@@ -39,14 +39,6 @@ static ASN1_OCTET_STRING *range_of(struct request *req, const char *block)
     return range;
 }
 
-static ASN1_IA5STRING *text_of(const char *text)
-{
-    ASN1_IA5STRING *string = ASN1_IA5STRING_new();
-    if (string == NULL || ASN1_STRING_set(string, text, -1) != 1)
-        abort();
-    return string;
-}
-
 static void add(STACK_OF(GENERAL_SUBTREE) * *subtrees, int type, void *name)
 {
     GENERAL_SUBTREE *subtree = GENERAL_SUBTREE_new();
@@ -90,7 +82,7 @@ NAME_CONSTRAINTS *name_constraints(struct request *req)
             if (constraints == NULL && (constraints = NAME_CONSTRAINTS_new()) == NULL)
                 abort();
             add(kinds[i].is_excluded ? &constraints->excludedSubtrees : &constraints->permittedSubtrees, kinds[i].type,
-                kinds[i].type == GEN_IPADD ? range_of(req, text) : text_of(text));
+                kinds[i].type == GEN_IPADD ? range_of(req, text) : ia5_string_new(text));
         }
     }
     return constraints;

@@ -165,10 +165,20 @@ static bool allows_common_name(struct request *req, const struct order *order, c
                                                 json_list_has(kinds, strchr(name, '@') != NULL ? "email" : "hostname"));
 }
 
+static int check_alt_names(struct request *req, const json_t *role, const json_t *domains, const json_t *names,
+                           const char *kind)
+{
+    for (size_t i = 0; i < json_array_size(names); i++) {
+        const char *name = json_string_value(json_array_get(names, i));
+        if (!name_is_ascii(name) || !domain_is_allowed(role, domains, name))
+            return fail(req, ERR_INVALID, "%s %.256s not allowed by this role", kind, name);
+    }
+    return OK;
+}
+
 static int check_domains(struct request *req, const struct order *order)
 {
-    json_t *domains, *one;
-    size_t i;
+    json_t *domains;
     int rc = pki_role_patterns(req, order->role, "allowed_domains", "allowed_domains_template", &domains);
     if (rc != OK)
         return rc;
@@ -177,23 +187,8 @@ static int check_domains(struct request *req, const struct order *order)
     if (order->serial_number[0] != '\0' &&
         !is_among(json_list_at(order->role, "allowed_serial_numbers"), order->serial_number))
         return fail(req, ERR_INVALID, "serial_number %.256s not allowed by this role", order->serial_number);
-    json_array_foreach(
-        order->dns, i,
-        one) if (!name_is_ascii(json_string_value(one)) ||
-                 !domain_is_allowed(
-                     order->role, domains,
-                     json_string_value(one))) return fail(req, ERR_INVALID,
-                                                          "subject alternate name %.256s not allowed by this role",
-                                                          json_string_value(one));
-    json_array_foreach(
-        order->emails, i,
-        one) if (!name_is_ascii(json_string_value(one)) ||
-                 !domain_is_allowed(
-                     order->role, domains,
-                     json_string_value(one))) return fail(req, ERR_INVALID,
-                                                          "email address %.256s not allowed by this role",
-                                                          json_string_value(one));
-    return OK;
+    rc = check_alt_names(req, order->role, domains, order->dns, "subject alternate name");
+    return rc == OK ? check_alt_names(req, order->role, domains, order->emails, "email address") : rc;
 }
 
 /* One that can be written into a certificate, too: who does that reads in a way of its own. */

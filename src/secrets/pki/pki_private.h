@@ -141,6 +141,8 @@ int issuer_with(struct request *req, const char *authority, const char **ret_id)
 int issuer_urls(struct request *req, const json_t *issuer, json_t **ret_urls) MUST_CHECK;
 /* Warns if templates in these settings, of an issuer or the whole mount, do not add up to URLs. */
 int urls_warn(struct request *req, const json_t *issuer, const json_t *config) MUST_CHECK;
+/* Whether an issuer, or config/urls, has a URL of any kind. */
+bool urls_are_set(const json_t *settings);
 /* The first that is no URL; NULL when all are. */
 const char *bad_url(const json_t *urls);
 extern const char *const url_kinds[]; /* ends with NULL */
@@ -218,6 +220,7 @@ int names_of_csr(struct request *req, struct order *order) MUST_CHECK;
 /* The caller frees them. */
 GENERAL_NAMES *names_of_order(const struct order *order);
 GENERAL_NAMES *names_of_urls(const json_t *urls);
+ASN1_IA5STRING *ia5_string_new(const char *text);
 
 /* ---- certificate.c ---- */
 
@@ -307,6 +310,8 @@ int crl_sign(struct request *req, const struct ca *ca, const struct crl_terms *t
 
 /* ---- config.c ---- */
 
+/* Replies with a record of settings, merged over its defaults in JSON. */
+int pki_config_reply(struct request *req, const char *path, const char *defaults) MUST_CHECK;
 /* The settings of the lists and of OCSP; the request's. */
 int crl_config(struct request *req, json_t **ret_config) MUST_CHECK;
 int64_t config_seconds(const json_t *config, const char *name);

@@ -140,11 +140,7 @@ int pki_role_patch(struct request *req)
 
 int pki_role_read(struct request *req)
 {
-    json_t *role;
-    int rc = pki_role_load(req, capture(req, "name"), &role);
-    if (rc == OK)
-        reply_data(req, json_incref(role));
-    return rc;
+    return record_read(req, &role_records);
 }
 
 int pki_role_delete(struct request *req)

@@ -141,7 +141,6 @@ static int tidy_accounts(struct request *req, int64_t before_s, struct tidied *t
     int rc = mount_list(req, "acme/accounts/", &ids);
     if (rc != OK)
         return rc;
-    request_own(req, json_incref(ids));
     json_array_foreach(ids, i, id)
     {
         if (rc == OK && !tidied->is_cancelled && !tidied->is_cut)

@@ -114,12 +114,7 @@ static const char no_status[] =
 /* The request's. */
 static int load(struct request *req, json_t **ret_run)
 {
-    int rc = mount_get(req, "tidied", ret_run);
-    if (rc == ERR_NOTFOUND)
-        *ret_run = json_object();
-    if (rc == OK || rc == ERR_NOTFOUND)
-        request_own(req, *ret_run);
-    return rc == ERR_NOTFOUND ? OK : rc;
+    return mount_get_settings(req, "tidied", "{}", ret_run);
 }
 
 static const char *state_of(const json_t *run)

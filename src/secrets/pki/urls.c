@@ -20,16 +20,22 @@ const char *bad_url(const json_t *urls)
     return NULL;
 }
 
+bool urls_are_set(const json_t *settings)
+{
+    for (size_t i = 0; url_kinds[i] != NULL; i++)
+        if (json_array_size(json_list_at(settings, url_kinds[i])) > 0)
+            return true;
+    return false;
+}
+
 /* One without any has those of the mount. */
 static int find_urls(struct request *req, const json_t *issuer, json_t **ret_urls)
 {
-    for (size_t i = 0; url_kinds[i] != NULL; i++) {
-        if (json_array_size(json_list_at(issuer, url_kinds[i])) > 0) {
-            *ret_urls = json_copy((json_t *)issuer);
-            request_own(req, *ret_urls);
-            json_object_set(*ret_urls, "enable_templating", json_object_get(issuer, "enable_aia_url_templating"));
-            return OK;
-        }
+    if (urls_are_set(issuer)) {
+        *ret_urls = json_copy((json_t *)issuer);
+        request_own(req, *ret_urls);
+        json_object_set(*ret_urls, "enable_templating", json_object_get(issuer, "enable_aia_url_templating"));
+        return OK;
     }
     int rc = mount_get(req, "config/urls", ret_urls);
     if (rc == ERR_NOTFOUND) {

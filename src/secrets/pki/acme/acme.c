@@ -8,6 +8,7 @@
 #include "base/encoding.h"
 #include "base/env.h"
 #include "base/secret.h"
+#include "base/str.h"
 #include "core/engine/carried.h"
 #include "core/engine/field.h"
 #include "core/engine/router.h"
@@ -140,10 +141,9 @@ static int check_blocks(struct request *req, const json_t *config, const char *l
 
 static int check_config(struct request *req, const json_t *config)
 {
-    static const char *const bindings[] = {"not-required", "new-account-required", "always-required"};
+    static const char *const bindings[] = {"not-required", "new-account-required", "always-required", NULL};
     const char *binding = json_str(config, "eab_policy", ""), *resolver = json_str(config, "dns_resolver", "");
     json_t *cluster;
-    bool is_known = false;
     int rc = check_policy(req, json_str(config, "default_directory_policy", ""));
     if (rc == OK)
         rc = check_list(req, config, "allowed_roles", check_role);
@@ -157,9 +157,7 @@ static int check_config(struct request *req, const json_t *config)
         rc = mount_get_settings(req, "config/cluster", "{}", &cluster);
     if (rc != OK)
         return rc;
-    for (size_t i = 0; i < sizeof bindings / sizeof bindings[0]; i++)
-        is_known = is_known || strcmp(bindings[i], binding) == 0;
-    if (!is_known)
+    if (!str_is_one_of(binding, bindings))
         return fail(req, ERR_INVALID, "eab_policy is not-required, new-account-required or always-required");
     if (json_int(config, "max_ttl", ACME_TTL_MAX_S) <= 0)
         return fail(req, ERR_INVALID, "max_ttl must be greater than 0");
@@ -173,11 +171,7 @@ static int check_config(struct request *req, const json_t *config)
 
 int pki_config_acme_read(struct request *req)
 {
-    json_t *config;
-    int rc = load_config(req, &config);
-    if (rc == OK)
-        reply_data(req, json_incref(config));
-    return rc;
+    return pki_config_reply(req, "config/acme", usual);
 }
 
 int pki_config_acme_write(struct request *req)

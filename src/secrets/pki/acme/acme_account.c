@@ -195,12 +195,11 @@ static int take_new_key(struct request *req, const struct acme *acme, const json
     const char *signature =
         arena_join(&req->arena, json_str(acme->payload, "protected", ""), ".", json_str(acme->payload, "payload", ""),
                    ".", json_str(acme->payload, "signature", ""), NULL);
-    json_t *own = acme_url(acme, "account/", acme->account_id, "");
-    request_own(req, own);
+    const char *own = arena_join(&req->arena, acme->url, "account/", acme->account_id, NULL);
     *ret_jwk = json_object_get(header, "jwk");
     if (*ret_jwk == NULL || !acme_has_signed(req, *ret_jwk, signature, &said))
         return acme_refuse(req, "badPublicKey", "the new key has not signed this");
-    if (strcmp(json_str(said, "account", ""), json_string_value(own)) != 0 ||
+    if (!json_str_is(said, "account", own) ||
         !json_equal(acme_key_members(req, json_object_get(said, "oldKey")), acme_key_members(req, acme->jwk)))
         return acme_refuse(req, "malformed", "the new key must have signed which account it is for, and the old key");
     return OK;
