@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/text.h"
 #include "crypto/ecdsa.h"
 #include "base/encoding.h"
 #include "base/json.h"
@@ -45,15 +46,6 @@ bool jwt_knows(const char *algorithm)
     return jwt_algorithm(algorithm) != NULL;
 }
 
-/* Appends bytes as base64url. */
-static void put_url(struct buf *buf, const void *data, size_t len)
-{
-    char *text = must_have(malloc(BASE64_SIZE(len)));
-    base64url_encode(data, len, text);
-    buf_puts(buf, text);
-    free(text);
-}
-
 /* ---- Signing ---- */
 
 static int to_numbers(const struct jwt_algorithm *algorithm, unsigned char *signature, size_t *len)
@@ -77,7 +69,7 @@ static int sign_text(EVP_PKEY *key, const struct jwt_algorithm *algorithm, struc
         rc = to_numbers(algorithm, signature, &len);
     if (rc == OK) {
         buf_puts(token, ".");
-        put_url(token, signature, len);
+        text_put_base64(token, signature, len, true);
     }
     return rc;
 }
@@ -85,7 +77,7 @@ static int sign_text(EVP_PKEY *key, const struct jwt_algorithm *algorithm, struc
 static void put_json(struct buf *token, const json_t *value)
 {
     char *text = json_format(value);
-    put_url(token, text, strlen(text));
+    text_put_base64(token, text, strlen(text), true);
     json_text_free(text);
 }
 
@@ -135,11 +127,9 @@ struct parts {
 static json_t *read_object(const char *text, size_t len)
 {
     size_t size = 0;
-    char *part = strndup(text, len);
-    unsigned char *bytes = malloc(len + 3);
+    char *part = must_have(strndup(text, len));
+    unsigned char *bytes = must_have(malloc(len + 3));
     json_t *value = NULL;
-    if (part == NULL || bytes == NULL)
-        abort();
     if (base64url_decode(part, bytes, &size) == OK)
         value = json_loadb((const char *)bytes, size, JSON_REJECT_DUPLICATES, NULL);
     free(part);

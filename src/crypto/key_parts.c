@@ -3,7 +3,6 @@
 
 #include <openssl/err.h>
 #include <openssl/pem.h>
-#include <stdlib.h>
 
 #include "base/buf.h"
 #include "crypto/pem.h"
@@ -11,10 +10,7 @@
 
 struct key_parts key_parts_new(void)
 {
-    struct key_parts parts = {.params = OSSL_PARAM_BLD_new()};
-    if (parts.params == NULL)
-        abort();
-    return parts;
+    return (struct key_parts){.params = must_have(OSSL_PARAM_BLD_new())};
 }
 
 void key_parts_number(struct key_parts *parts, const char *name, BIGNUM *number)
@@ -35,10 +31,8 @@ void key_parts_point(struct key_parts *parts, const char *curve, const unsigned 
 EVP_PKEY *key_parts_build(struct key_parts *parts, const char *type, bool is_private)
 {
     EVP_PKEY *key = NULL;
-    EVP_PKEY_CTX *context = EVP_PKEY_CTX_new_from_name(NULL, type, NULL);
+    EVP_PKEY_CTX *context = must_have(EVP_PKEY_CTX_new_from_name(NULL, type, NULL));
     OSSL_PARAM *params = parts->failed ? NULL : OSSL_PARAM_BLD_to_param(parts->params);
-    if (context == NULL)
-        abort();
     if (params != NULL && EVP_PKEY_fromdata_init(context) == 1)
         (void)EVP_PKEY_fromdata(context, &key, is_private ? EVP_PKEY_KEYPAIR : EVP_PKEY_PUBLIC_KEY, params);
     for (int i = 0; i < parts->n; i++)

@@ -7,17 +7,14 @@
 #include <string.h>
 
 #include "base/file.h"
+#include "base/utf8.h"
 
-static const char order_mark[] = "\xef\xbb\xbf";
-#define ORDER_MARK_LEN (sizeof order_mark - 1)
-
-/* Texts that were put together may have a mark at the start of each. */
+/* Texts that were put together may have a byte order mark at the start of each. */
 static void trim(const char **start, const char **end)
 {
     while (*start < *end && isspace((unsigned char)**start))
         ++*start;
-    if ((size_t)(*end - *start) >= ORDER_MARK_LEN && memcmp(*start, order_mark, ORDER_MARK_LEN) == 0)
-        *start += ORDER_MARK_LEN;
+    *start += utf8_mark_size(*start, (size_t)(*end - *start));
     while (*end > *start && isspace((unsigned char)(*end)[-1]))
         --*end;
 }

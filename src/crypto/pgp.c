@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/encoding.h"
 #include "base/json.h"
+#include "base/text.h"
 #include "crypto/pgp_library.h"
 #include "crypto/pgp_packets.h"
 #include "base/secret.h"
@@ -63,16 +63,10 @@ static size_t check_base64(const char *text, size_t len)
 
 static int decode_base64(const char *text, struct buf *ret, struct err *err)
 {
-    struct buf bare = BUF_INIT;
     size_t len = strlen(text), wrong = check_base64(text, len);
     if (wrong <= len)
         return err_set(err, ERR_INVALID, "error decoding given PGP key: illegal base64 data at input byte %zu", wrong);
-    for (size_t i = 0; i < len; i++)
-        if (text[i] != '\r' && text[i] != '\n')
-            buf_put_u8(&bare, (uint8_t)text[i]);
-    buf_reserve(ret, bare.len / 4 * 3 + 3);
-    int rc = base64_decode(buf_str(&bare), ret->data, &ret->len);
-    buf_close(&bare);
+    int rc = text_decode(text, false, ret);
     return rc == OK ? OK : err_set(err, ERR_INVALID, "error decoding given PGP key: it is not base64");
 }
 
