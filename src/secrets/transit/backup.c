@@ -28,18 +28,6 @@ static void put_numbers(json_t *entry, const struct key_type *type, const json_t
     EVP_PKEY_free(key);
 }
 
-/* What each kind of key has besides: its public part as clients see it. */
-static json_t *public_text(const struct key_type *type, const json_t *version)
-{
-    struct buf der = BUF_INIT;
-    json_t *text = NULL;
-    if (type->kind != KEY_RSA && material_bytes(version, "public", &der))
-        text = type->kind == KEY_EC ? text_pem("PUBLIC KEY", der.data, der.len, false)
-                                    : text_base64(der.data + der.len - 32, 32);
-    buf_close(&der);
-    return text != NULL ? text : json_string("");
-}
-
 static json_t *entry_of(const json_t *key, const json_t *version)
 {
     static const char *const absent[] = {"ec_x", "ec_y", "ec_d", "rsa_key", "rsa_public_key"};
@@ -47,10 +35,11 @@ static json_t *entry_of(const json_t *key, const json_t *version)
     int64_t made_ns = json_int(version, "made_ns", 0);
     bool is_plain = type->kind != KEY_RSA && type->kind != KEY_EC;
     json_t *secret = is_plain ? json_object_get(version, "secret") : NULL;
-    json_t *entry = json_pack("{s:O?, s:O?, s:o, s:I, s:o, s:i}", "key", secret, "hmac_key",
-                              json_object_get(version, "hmac"), "time", text_time(made_ns), "creation_time",
-                              made_ns / 1000000000, "public_key", public_text(type, version), "convergent_version",
-                              json_flag(key, "convergent_encryption", false) ? CONVERGENT_VERSION : 0);
+    json_t *public = type->kind == KEY_RSA ? json_string("") : describe_public(type, version);
+    json_t *entry =
+        json_pack("{s:O?, s:O?, s:o, s:I, s:o, s:i}", "key", secret, "hmac_key", json_object_get(version, "hmac"),
+                  "time", text_time(made_ns), "creation_time", made_ns / 1000000000, "public_key", public,
+                  "convergent_version", json_flag(key, "convergent_encryption", false) ? CONVERGENT_VERSION : 0);
     for (size_t i = 0; i < sizeof absent / sizeof absent[0]; i++)
         json_object_set_new(entry, absent[i], json_null());
     json_t *chain = json_list_at(version, "certificates");

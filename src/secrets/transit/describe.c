@@ -14,23 +14,27 @@ static json_t *raw_public(const EVP_PKEY *key)
     return EVP_PKEY_get_raw_public_key(key, bytes, &len) == 1 ? text_base64(bytes, len) : json_string("");
 }
 
-static json_t *public_text(const json_t *key, int64_t number, const struct buf *context)
+json_t *describe_public(const struct key_type *type, const json_t *version)
 {
-    const struct key_type *type = key_type_of(key);
     struct buf der = BUF_INIT;
-    EVP_PKEY *derived;
     json_t *text = NULL;
-    if (json_flag(key, "derived", false)) {
-        if (context->len == 0 || signature_derive(key, number, context, &derived, NULL) != OK)
-            return json_string("");
-        text = raw_public(derived);
-        EVP_PKEY_free(derived);
-    } else if (material_bytes(key_version(key, number), "public", &der)) {
+    if (material_bytes(version, "public", &der))
         text = type->kind == KEY_ED25519 ? text_base64(der.data + der.len - 32, 32) /* it ends in the key as it is */
                                          : text_pem("PUBLIC KEY", der.data, der.len, false);
-    }
     buf_close(&der);
     return text != NULL ? text : json_string("");
+}
+
+static json_t *public_text(const json_t *key, int64_t number, const struct buf *context)
+{
+    EVP_PKEY *derived;
+    if (!json_flag(key, "derived", false))
+        return describe_public(key_type_of(key), key_version(key, number));
+    if (context->len == 0 || signature_derive(key, number, context, &derived, NULL) != OK)
+        return json_string("");
+    json_t *text = raw_public(derived);
+    EVP_PKEY_free(derived);
+    return text;
 }
 
 static json_t *describe_version(const json_t *key, int64_t number, const struct buf *context)

@@ -49,14 +49,11 @@ int transit_key_create(struct request *req)
 int transit_key_read(struct request *req)
 {
     struct buf context = BUF_INIT;
-    struct err err = {0};
     json_t *key;
     int rc = key_load(req, capture(req, "name"), &key);
     if (rc != OK)
         return rc;
-    json_t *given = json_pack("{s:s}", "context", field_str(req, "context", ""));
-    rc = item_bytes(given, "context", "", &context, &err);
-    json_decref(given);
+    rc = text_decode(field_str(req, "context", ""), false, &context);
     rc = rc == OK ? describe_key(req, key, &context) : fail(req, ERR_INVALID, "failed to base64-decode context");
     buf_close(&context);
     return rc;

@@ -275,6 +275,8 @@ int transit_key_exists(struct request *req, bool *ret_exists);
 int describe_key(struct request *req, const json_t *key, const struct buf *context);
 /* When the last backup_info or restore_info was, as {"time", "version"}; a new reference, or NULL. */
 json_t *describe_event(const json_t *key, const char *name);
+/* A version's public key as clients see it, or "" if it has none. A new reference. */
+json_t *describe_public(const struct key_type *type, const json_t *version);
 
 /* config.c */
 int transit_config_read(struct request *req);
