@@ -9,6 +9,8 @@ import pytest
 from cluster.site.test_site_outage import logs_in, wait_dropped
 from cluster.site.test_site_promotion import HOUR, QUARANTINE, mount_database, new_user, restart_at, two_sites
 from cluster.test_quarantine_quotas import SNAPSHOT, child_token, restore_an_hour_later
+from guards.team import FAILPOINTS, Team, child, lease
+from guards.test_guard_storage_errors import each_failure, idle
 
 from lib.client import Client
 from lib.databases import PostgreSQL
@@ -115,6 +117,22 @@ def test_extending_does_not_wait_for_a_revocation_by_prefix_that_began_after_it(
             revoking = revocation.catch(root.request, "POST", "sys/leases/revoke-prefix/auth/token/create", timeout=60)
         extending.result().ok(200)
     revoking.result().ok(204)
+
+
+def test_a_failed_read_while_extending_does_not_detach_a_lease_from_its_live_token(nodes: Any) -> None:
+    node = nodes.node(env=FAILPOINTS, faults=True)
+    node.start()
+    team = Team(node, node.ready().root, "team")
+    issued = lease(owner := child(team.admin, ttl="9h"))
+    snapshot = node.root.read(SNAPSHOT).ok(200).raw
+    team.pass_time(2 * HOUR)
+    for failure in each_failure(team):
+        node.root.request("POST", SNAPSHOT, raw=snapshot).ok(204)
+        with idle(team), failure:
+            node.root.write(f"{QUARANTINE}/extend")
+        assert team.has(issued)
+        owner.write("auth/token/revoke-self").ok(204)
+        team.wait_revoked(issued)
 
 
 def test_a_held_token_can_be_revoked_while_a_primary_waits_for_its_secondaries(nodes: Any, database: PostgreSQL) -> None:
