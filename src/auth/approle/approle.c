@@ -3,6 +3,7 @@
 
 #include "auth/approle/approle_private.h"
 #include "core/engine/policy_source.h"
+#include "core/engine/record.h"
 
 const struct token_alias approle_aliases[] = {
     {"policies", "token_policies"},
@@ -73,9 +74,10 @@ static const struct field login_fields[] = {
 
 static const struct route approle_routes[] = {
     {"login", OP_UPDATE, approle_login, ROUTE_UNAUTH | ROUTE_LOGIN, "Log in.", login_fields, NULL},
-    {"role/", OP_LIST, role_list, 0, "List the roles.", list_fields, NULL},
+    {"role/", OP_LIST, record_route_list, 0, "List the roles.", list_fields, .records = &approle_role_records},
     {ROLE, OP_READ, role_read, ROUTE_FOLDS, "Read a role.", role_fields, NULL},
-    {ROLE, OP_UPDATE, role_write, ROUTE_FOLDS, "Create or update a role.", role_fields, role_exists},
+    {ROLE, OP_UPDATE, role_write, ROUTE_FOLDS, "Create or update a role.", role_fields, record_route_exists,
+     &approle_role_records},
     {ROLE, OP_DELETE, role_delete, ROUTE_FOLDS, "Delete a role and its secret IDs.", role_fields, NULL},
     {ROLE "/role-id", OP_READ, role_id_read, ROUTE_FOLDS, "Read the role ID of a role.", role_id_fields, NULL},
     {ROLE "/role-id", OP_UPDATE, role_id_write, ROUTE_FOLDS, "Set the role ID of a role.", role_id_fields, NULL},

@@ -37,8 +37,7 @@ const char *approle_mac(struct request *req, const char *scope, const char *text
 /* As OpenBao and Vault have it: keyed by the role. Of a role that was not taken over from there: NULL. */
 const char *approle_foreign_mac(struct request *req, const json_t *role, const char *text);
 
-int role_list(struct request *req);
-int role_exists(struct request *req, bool *ret_exists);
+extern const struct record_kind approle_role_records;
 int role_read(struct request *req);
 int role_write(struct request *req);
 int role_delete(struct request *req);

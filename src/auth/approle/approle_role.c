@@ -61,11 +61,11 @@ static const char *role_name(struct request *req)
     return arena_lower(&req->arena, capture(req, "role_name"));
 }
 
-static const struct record_kind role_records = {.dir = "role/", .capture = "role_name", .ignores_case = true};
+const struct record_kind approle_role_records = {.dir = "role/", .capture = "role_name", .ignores_case = true};
 
 int role_load(struct request *req, json_t **ret_role)
 {
-    return record_load(req, &role_records, role_name(req), ret_role);
+    return record_load(req, &approle_role_records, role_name(req), ret_role);
 }
 
 /* To look at. */
@@ -82,12 +82,12 @@ static int load_shared(struct request *req, const char *path, const json_t **ret
 
 int role_load_named(struct request *req, const char *name, const json_t **ret_role)
 {
-    return load_shared(req, record_path(req, &role_records, name), ret_role);
+    return load_shared(req, record_path(req, &approle_role_records, name), ret_role);
 }
 
 static int role_save(struct request *req, const json_t *role)
 {
-    return record_save(req, &role_records, json_str(role, "name", ""), role);
+    return record_save(req, &approle_role_records, json_str(role, "name", ""), role);
 }
 
 /* Where the role is found by its role_id. NULL when the barrier is sealed. */
@@ -164,16 +164,6 @@ static json_t *describe(const json_t *role)
 }
 
 /* ---- Whole roles ---- */
-
-int role_list(struct request *req)
-{
-    return record_list(req, &role_records, NULL);
-}
-
-int role_exists(struct request *req, bool *ret_exists)
-{
-    return record_exists(req, &role_records, ret_exists);
-}
 
 int role_read(struct request *req)
 {
@@ -255,7 +245,7 @@ int role_delete(struct request *req)
     rc = secret_delete_all(req, role);
     if (rc == OK)
         rc = mount_delete(req, index_path(req, json_str(role, "role_id", "")));
-    return rc == OK ? mount_delete(req, record_path(req, &role_records, json_str(role, "name", ""))) : rc;
+    return rc == OK ? mount_delete(req, record_path(req, &approle_role_records, json_str(role, "name", ""))) : rc;
 }
 
 int role_id_read(struct request *req)

@@ -3,6 +3,7 @@
 
 #include "auth/aws/aws_auth_private.h"
 #include "core/engine/policy_source.h"
+#include "core/engine/record.h"
 
 static const struct route routes[] = {
     {"login", OP_UPDATE, aws_auth_login, ROUTE_UNAUTH | ROUTE_LOGIN | ROUTE_BLOCKS, "Log in with an AWS identity.",
@@ -26,12 +27,13 @@ static const struct route routes[] = {
      aws_auth_sts_fields, NULL},
     {"config/sts/:account_id", OP_DELETE, aws_auth_sts_delete, 0, "Delete the configuration for another AWS account.",
      aws_auth_sts_fields, NULL},
-    {"role/", OP_LIST, aws_auth_role_list, 0, "List the roles.", list_fields, NULL},
-    {"roles/", OP_LIST, aws_auth_role_list, 0, "List the roles.", list_fields, NULL},
+    {"role/", OP_LIST, record_route_list, 0, "List the roles.", list_fields, .records = &aws_auth_role_records},
+    {"roles/", OP_LIST, record_route_list, 0, "List the roles.", list_fields, .records = &aws_auth_role_records},
     {"role/:role", OP_READ, aws_auth_role_read, ROUTE_FOLDS, "Read a role.", aws_auth_role_fields, NULL},
     {"role/:role", OP_UPDATE, aws_auth_role_write, ROUTE_FOLDS | ROUTE_BLOCKS, "Create or update a role.",
-     aws_auth_role_fields, aws_auth_role_exists},
-    {"role/:role", OP_DELETE, aws_auth_role_delete, ROUTE_FOLDS, "Delete a role.", aws_auth_role_fields, NULL},
+     aws_auth_role_fields, record_route_exists, &aws_auth_role_records},
+    {"role/:role", OP_DELETE, record_route_delete, ROUTE_FOLDS, "Delete a role.", aws_auth_role_fields,
+     .records = &aws_auth_role_records},
     {0},
 };
 

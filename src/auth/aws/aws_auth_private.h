@@ -71,10 +71,8 @@ int aws_auth_describe(struct request *req, const json_t *role, const struct prin
 
 extern const struct field aws_auth_role_fields[];
 int aws_auth_role_write(struct request *req);
-int aws_auth_role_exists(struct request *req, bool *ret_exists);
+extern const struct record_kind aws_auth_role_records;
 int aws_auth_role_read(struct request *req);
-int aws_auth_role_delete(struct request *req);
-int aws_auth_role_list(struct request *req);
 /* The request's. ERR_NOTFOUND without a sentence. */
 int aws_auth_role_load(struct request *req, const char *name, json_t **ret_role) MUST_CHECK;
 /* OK when the role is for him; ERR_INVALID, said, otherwise. May ask IAM. */

@@ -50,16 +50,11 @@ static const char *const lists_of_ec2[] = {"bound_ami_id",
                                            "bound_vpc_id",
                                            NULL};
 
-static const struct record_kind role_records = {.dir = "role/", .capture = "role", .ignores_case = true};
+const struct record_kind aws_auth_role_records = {.dir = "role/", .capture = "role", .ignores_case = true};
 
 int aws_auth_role_load(struct request *req, const char *name, json_t **ret_role)
 {
-    return record_load(req, &role_records, name, ret_role);
-}
-
-int aws_auth_role_exists(struct request *req, bool *ret_exists)
-{
-    return record_exists(req, &role_records, ret_exists);
+    return record_load(req, &aws_auth_role_records, name, ret_role);
 }
 
 /* ---- Writing ---- */
@@ -147,7 +142,7 @@ int aws_auth_role_write(struct request *req)
     if (rc != OK)
         return rc;
     json_object_set_new(role, "auth_type", json_string("iam"));
-    return record_save(req, &role_records, name, role);
+    return record_save(req, &aws_auth_role_records, name, role);
 }
 
 /* ---- The rest ---- */
@@ -169,16 +164,6 @@ int aws_auth_role_read(struct request *req)
     token_params_describe(role, old_names, data);
     reply_data(req, data);
     return OK;
-}
-
-int aws_auth_role_delete(struct request *req)
-{
-    return record_delete(req, &role_records);
-}
-
-int aws_auth_role_list(struct request *req)
-{
-    return record_list(req, &role_records, NULL);
 }
 
 /* ---- For whom it is ---- */

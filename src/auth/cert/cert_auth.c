@@ -3,6 +3,7 @@
 
 #include "auth/cert/cert_private.h"
 #include "core/engine/policy_source.h"
+#include "core/engine/record.h"
 
 static const struct field crl_fields[] = {
     {"name", FIELD_STRING, "The name of the revocation list."},
@@ -25,11 +26,12 @@ static const struct field login_fields[] = {
 static const struct route routes[] = {
     {"login", OP_UPDATE, cert_login, ROUTE_UNAUTH | ROUTE_LOGIN | ROUTE_BLOCKS,
      "Log in with the client certificate of the connection.", login_fields, NULL},
-    {"certs/", OP_LIST, cert_entry_list, 0, "List the entries.", list_fields, NULL},
+    {"certs/", OP_LIST, record_route_list, 0, "List the entries.", list_fields, .records = &cert_entry_records},
     {"certs/:name", OP_READ, cert_entry_read, ROUTE_FOLDS, "Read an entry.", cert_entry_fields, NULL},
     {"certs/:name", OP_UPDATE, cert_entry_write, ROUTE_FOLDS,
      "Create or update an entry that lets clients log in by their certificate or its CA.", cert_entry_fields, NULL},
-    {"certs/:name", OP_DELETE, cert_entry_delete, ROUTE_FOLDS, "Delete an entry.", cert_entry_fields, NULL},
+    {"certs/:name", OP_DELETE, record_route_delete, ROUTE_FOLDS, "Delete an entry.", cert_entry_fields,
+     .records = &cert_entry_records},
     {"crls/", OP_LIST, cert_crl_list, 0, "List the certificate revocation lists.", list_fields, NULL},
     {"crls/:name", OP_READ, cert_crl_read, ROUTE_FOLDS, "Read a certificate revocation list.", crl_fields, NULL},
     {"crls/:name", OP_UPDATE, cert_crl_write, ROUTE_FOLDS, "Create or update a certificate revocation list.",

@@ -59,10 +59,9 @@ void entry_add_extensions(struct request *req, const json_t *entry, X509 *certif
 
 /* ---- entry.c ---- */
 
-int cert_entry_list(struct request *req);
+extern const struct record_kind cert_entry_records;
 int cert_entry_read(struct request *req);
 int cert_entry_write(struct request *req);
-int cert_entry_delete(struct request *req);
 extern const struct field cert_entry_fields[];
 /* ocsp_ca_certificates as PEM, which may be given in base64. The arena's. */
 const char *cert_ocsp_pems(struct request *req, const char *text);

@@ -57,16 +57,11 @@ const struct field cert_entry_fields[] = {
     {0},
 };
 
-static const struct record_kind entry_records = {.dir = "certs/", .ignores_case = true};
+const struct record_kind cert_entry_records = {.dir = "certs/", .ignores_case = true};
 
 int cert_entry_load(struct request *req, const char *name, json_t **ret_entry)
 {
-    return record_load(req, &entry_records, name, ret_entry);
-}
-
-int cert_entry_list(struct request *req)
-{
-    return record_list(req, &entry_records, NULL);
+    return record_load(req, &cert_entry_records, name, ret_entry);
 }
 
 int cert_entry_read(struct request *req)
@@ -82,11 +77,6 @@ int cert_entry_read(struct request *req)
     token_params_describe(entry, token_old_names, data);
     reply_data(req, data);
     return OK;
-}
-
-int cert_entry_delete(struct request *req)
-{
-    return record_delete(req, &entry_records);
 }
 
 /* ---- Writing ---- */
@@ -197,5 +187,5 @@ int cert_entry_write(struct request *req)
         rc = check_certificate(req, entry);
     if (rc == OK)
         rc = check_extensions(req, entry);
-    return rc == OK ? record_save(req, &entry_records, name, entry) : rc;
+    return rc == OK ? record_save(req, &cert_entry_records, name, entry) : rc;
 }

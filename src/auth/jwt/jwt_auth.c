@@ -2,6 +2,7 @@
 #include "auth/jwt/jwt_auth.h"
 
 #include "auth/jwt/jwt_private.h"
+#include "core/engine/record.h"
 #include "core/engine/token_params.h"
 #include "core/engine/policy_source.h"
 
@@ -101,10 +102,12 @@ static const struct route jwt_routes[] = {
      poll_fields, NULL},
     {"config", OP_READ, jwt_config_read, ROUTE_BLOCKS, "Read which tokens are accepted.", config_fields, NULL},
     {"config", OP_UPDATE, jwt_config_write, ROUTE_BLOCKS, "Configure which tokens are accepted.", config_fields, NULL},
-    {"role/", OP_LIST, jwt_role_list, 0, "List the roles.", list_fields, NULL},
+    {"role/", OP_LIST, record_route_list, 0, "List the roles.", list_fields, .records = &jwt_role_records},
     {"role/:name", OP_READ, jwt_role_read, ROUTE_FOLDS, "Read a role.", role_fields, NULL},
-    {"role/:name", OP_UPDATE, jwt_role_write, ROUTE_FOLDS, "Create or update a role.", role_fields, jwt_role_exists},
-    {"role/:name", OP_DELETE, jwt_role_delete, ROUTE_FOLDS, "Delete a role.", role_fields, NULL},
+    {"role/:name", OP_UPDATE, jwt_role_write, ROUTE_FOLDS, "Create or update a role.", role_fields, record_route_exists,
+     &jwt_role_records},
+    {"role/:name", OP_DELETE, record_route_delete, ROUTE_FOLDS, "Delete a role.", role_fields,
+     .records = &jwt_role_records},
     {0},
 };
 

@@ -50,10 +50,8 @@ int jwt_service_get(struct request *req, const json_t *config, bool is_unfit, js
 #define ROLE_REQUIRES_GROUPS "requires_groups"
 
 int jwt_role_write(struct request *req);
-int jwt_role_exists(struct request *req, bool *ret_exists);
+extern const struct record_kind jwt_role_records;
 int jwt_role_read(struct request *req);
-int jwt_role_delete(struct request *req);
-int jwt_role_list(struct request *req);
 bool jwt_role_is_device(const json_t *role);
 /* The request's. ERR_NOTFOUND without a sentence. */
 int jwt_role_load(struct request *req, const char *name, json_t **ret_role) MUST_CHECK;

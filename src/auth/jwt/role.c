@@ -28,11 +28,11 @@ static const struct {
 
 #define N_PARTS (sizeof parts / sizeof parts[0])
 
-static const struct record_kind role_records = {.dir = "role/", .ignores_case = true};
+const struct record_kind jwt_role_records = {.dir = "role/", .ignores_case = true};
 
 int jwt_role_load(struct request *req, const char *name, json_t **ret_role)
 {
-    return record_load(req, &role_records, name, ret_role);
+    return record_load(req, &jwt_role_records, name, ret_role);
 }
 
 bool jwt_role_is_device(const json_t *role)
@@ -185,11 +185,6 @@ static void note_rebinding(json_t *role, const json_t *before)
 
 /* ---- Requests ---- */
 
-int jwt_role_exists(struct request *req, bool *ret_exists)
-{
-    return record_exists(req, &role_records, ret_exists);
-}
-
 int jwt_role_write(struct request *req)
 {
     const char *name = capture(req, "name");
@@ -221,7 +216,7 @@ int jwt_role_write(struct request *req)
     note_rebinding(role, before);
     if (import_is_caller(req))
         json_object_set_new(role, ROLE_REQUIRES_GROUPS, json_true());
-    return rc == OK ? record_save(req, &role_records, name, role) : rc;
+    return rc == OK ? record_save(req, &jwt_role_records, name, role) : rc;
 }
 
 static json_t *usual(int kind)
@@ -250,14 +245,4 @@ int jwt_role_read(struct request *req)
     token_params_describe(role, token_old_names, data);
     reply_data(req, data);
     return OK;
-}
-
-int jwt_role_delete(struct request *req)
-{
-    return record_delete(req, &role_records);
-}
-
-int jwt_role_list(struct request *req)
-{
-    return record_list(req, &role_records, NULL);
 }

@@ -2,6 +2,7 @@
 #include "auth/kubernetes/kubernetes.h"
 
 #include "auth/kubernetes/kubernetes_private.h"
+#include "core/engine/record.h"
 #include "core/engine/token_params.h"
 #include "core/engine/policy_source.h"
 
@@ -52,11 +53,12 @@ static const struct route kubernetes_routes[] = {
     {"config", OP_READ, kubernetes_config_read, 0, "Read how Coffer connects to Kubernetes.", config_fields, NULL},
     {"config", OP_UPDATE, kubernetes_config_write, 0, "Configure how Coffer connects to Kubernetes.", config_fields,
      NULL},
-    {"role/", OP_LIST, kubernetes_role_list, 0, "List the roles.", list_fields, NULL},
+    {"role/", OP_LIST, record_route_list, 0, "List the roles.", list_fields, .records = &kubernetes_role_records},
     {"role/:name", OP_READ, kubernetes_role_read, ROUTE_FOLDS, "Read a role.", role_fields, NULL},
     {"role/:name", OP_UPDATE, kubernetes_role_write, ROUTE_FOLDS, "Create or update a role.", role_fields,
-     kubernetes_role_exists},
-    {"role/:name", OP_DELETE, kubernetes_role_delete, ROUTE_FOLDS, "Delete a role.", role_fields, NULL},
+     record_route_exists, &kubernetes_role_records},
+    {"role/:name", OP_DELETE, record_route_delete, ROUTE_FOLDS, "Delete a role.", role_fields,
+     .records = &kubernetes_role_records},
     {0},
 };
 

@@ -45,10 +45,8 @@ int annotations_add(struct request *req, const struct cluster_api *api, const ch
 /* ---- role.c ---- */
 
 int kubernetes_role_write(struct request *req);
-int kubernetes_role_exists(struct request *req, bool *ret_exists);
+extern const struct record_kind kubernetes_role_records;
 int kubernetes_role_read(struct request *req);
-int kubernetes_role_delete(struct request *req);
-int kubernetes_role_list(struct request *req);
 /* The request's. ERR_NOTFOUND without a sentence. */
 int kubernetes_role_load(struct request *req, const char *name, json_t **ret_role) MUST_CHECK;
 

@@ -11,16 +11,11 @@
 
 static const char *const lists[] = {"bound_service_account_names", "bound_service_account_namespaces", NULL};
 
-static const struct record_kind role_records = {.dir = "role/", .ignores_case = true};
+const struct record_kind kubernetes_role_records = {.dir = "role/", .ignores_case = true};
 
 int kubernetes_role_load(struct request *req, const char *name, json_t **ret_role)
 {
-    return record_load(req, &role_records, name, ret_role);
-}
-
-int kubernetes_role_exists(struct request *req, bool *ret_exists)
-{
-    return record_exists(req, &role_records, ret_exists);
+    return record_load(req, &kubernetes_role_records, name, ret_role);
 }
 
 /* ---- Writing ---- */
@@ -81,7 +76,7 @@ int kubernetes_role_write(struct request *req)
         rc = check(req, role);
     if (rc == OK)
         rc = namespace_selector_take(req, role);
-    return rc == OK ? record_save(req, &role_records, name, role) : rc;
+    return rc == OK ? record_save(req, &kubernetes_role_records, name, role) : rc;
 }
 
 /* ---- The rest ---- */
@@ -101,14 +96,4 @@ int kubernetes_role_read(struct request *req)
     token_params_describe(role, token_old_names, data);
     reply_data(req, data);
     return OK;
-}
-
-int kubernetes_role_delete(struct request *req)
-{
-    return record_delete(req, &role_records);
-}
-
-int kubernetes_role_list(struct request *req)
-{
-    return record_list(req, &role_records, NULL);
 }

@@ -43,26 +43,11 @@ static const struct token_alias aliases[] = {
 
 /* ---- Records ---- */
 
-static const struct record_kind role_records = {.dir = "role/", .capture = "role_name"};
+const struct record_kind token_role_records = {.dir = "role/", .capture = "role_name"};
 
 int token_role_load(struct request *req, const char *name, json_t **ret_role)
 {
-    return record_load(req, &role_records, name, ret_role);
-}
-
-int token_role_exists(struct request *req, bool *ret_exists)
-{
-    return record_exists(req, &role_records, ret_exists);
-}
-
-int token_role_list(struct request *req)
-{
-    return record_list(req, &role_records, NULL);
-}
-
-int token_role_delete(struct request *req)
-{
-    return record_delete(req, &role_records);
+    return record_load(req, &token_role_records, name, ret_role);
 }
 
 /* ---- Showing ---- */
@@ -270,7 +255,7 @@ int token_role_write(struct request *req)
     if (rc == OK)
         ignore_old_names(req, role);
     if (rc == OK)
-        rc = record_save(req, &role_records, name, role);
+        rc = record_save(req, &token_role_records, name, role);
     if (rc == OK)
         warn(req, role);
     return rc;

@@ -17,11 +17,9 @@
 /* The record belongs to the request. ERR_NOTFOUND without a sentence. */
 int token_role_load(struct request *req, const char *name, json_t **ret_role) MUST_CHECK;
 
-int token_role_list(struct request *req);
 int token_role_read(struct request *req);
 int token_role_write(struct request *req);
-int token_role_delete(struct request *req);
-int token_role_exists(struct request *req, bool *ret_exists);
+extern const struct record_kind token_role_records;
 extern const struct field token_role_fields[];
 
 /* engine.renew: what holds now is what the role says now, or what was asked for at the creation, if that is less. */

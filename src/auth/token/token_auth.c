@@ -8,6 +8,7 @@
 
 #include "auth/token/create.h"
 #include "auth/token/role.h"
+#include "core/engine/record.h"
 #include "core/records/identity/holder.h"
 #include "core/engine/request.h"
 #include "core/records/namespace/namespace.h"
@@ -187,11 +188,13 @@ static const struct route routes[] = {
     {"create-orphan", OP_UPDATE, token_create_no_parent, 0, "Create a token without a parent.", token_create_fields,
      NULL},
     {"create/:role_name", OP_UPDATE, token_create_by_role, 0, "Create a token with a role.", token_create_fields, NULL},
-    {"roles/", OP_LIST, token_role_list, 0, "List the token roles.", list_fields, NULL},
+    {"roles/", OP_LIST, record_route_list, 0, "List the token roles.", list_fields, .records = &token_role_records},
     {ROLE, OP_READ, token_role_read, 0, "Read a token role.", token_role_fields, NULL},
-    {ROLE, OP_UPDATE, token_role_write, 0, "Create or update a token role.", token_role_fields, token_role_exists},
-    {ROLE, OP_DELETE, token_role_delete, 0, "Delete a token role; its tokens stay valid, but can no longer be renewed.",
-     token_role_fields, NULL},
+    {ROLE, OP_UPDATE, token_role_write, 0, "Create or update a token role.", token_role_fields, record_route_exists,
+     &token_role_records},
+    {ROLE, OP_DELETE, record_route_delete, 0,
+     "Delete a token role; its tokens stay valid, but can no longer be renewed.", token_role_fields,
+     .records = &token_role_records},
     {"lookup", OP_UPDATE, lookup, ROUTE_READ_ONLY, "Read the details of a token.", token_fields, NULL},
     {"lookup", OP_READ, lookup, 0, "Read the details of a token.", token_fields, NULL},
     {"lookup-self", OP_READ, lookup_self, 0, "Read the details of the request's own token.", NULL, NULL},

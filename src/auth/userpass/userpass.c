@@ -40,16 +40,6 @@ static int save_user(struct request *req, const json_t *user)
     return record_save(req, &user_records, user_name(req), user);
 }
 
-static int user_list(struct request *req)
-{
-    return record_list(req, &user_records, NULL);
-}
-
-static int user_exists(struct request *req, bool *ret_exists)
-{
-    return record_exists(req, &user_records, ret_exists);
-}
-
 static int user_read(struct request *req)
 {
     json_t *user;
@@ -60,11 +50,6 @@ static int user_read(struct request *req)
     token_params_describe(user, aliases, data);
     reply_data(req, data);
     return OK;
-}
-
-static int user_delete(struct request *req)
-{
-    return record_delete(req, &user_records);
 }
 
 static int prepare_hashing(struct request *req)
@@ -248,10 +233,11 @@ static const struct field login_fields[] = {NAME, {"password", FIELD_STRING, "Th
 
 static const struct route userpass_routes[] = {
     {"login/:username", OP_UPDATE, login, ROUTE_UNAUTH | ROUTE_LOGIN | ROUTE_FOLDS, "Log in.", login_fields, NULL},
-    {"users/", OP_LIST, user_list, 0, "List the users.", list_fields, NULL},
+    {"users/", OP_LIST, record_route_list, 0, "List the users.", list_fields, .records = &user_records},
     {USER, OP_READ, user_read, ROUTE_FOLDS, "Read a user, without the password.", user_fields, NULL},
-    {USER, OP_UPDATE, user_write, ROUTE_FOLDS, "Create or update a user.", user_fields, user_exists},
-    {USER, OP_DELETE, user_delete, ROUTE_FOLDS, "Delete a user.", user_fields, NULL},
+    {USER, OP_UPDATE, user_write, ROUTE_FOLDS, "Create or update a user.", user_fields, record_route_exists,
+     &user_records},
+    {USER, OP_DELETE, record_route_delete, ROUTE_FOLDS, "Delete a user.", user_fields, .records = &user_records},
     {USER "/password", OP_UPDATE, password_write, ROUTE_FOLDS, "Set a user's password.", password_fields, NULL},
     {USER "/policies", OP_UPDATE, policies_write, ROUTE_FOLDS, "Set a user's policies.", policies_fields, NULL},
     {0},

@@ -145,6 +145,7 @@ struct route {
     const struct field *fields; /* of the body or the query; NULL: takes anything, unchecked */
     /* For OP_UPDATE: whether what is written exists, which makes the operation update, not create. NULL: it does. */
     int (*exists)(struct request *req, bool *ret_exists);
+    const struct record_kind *records; /* for the record_route_… functions of record.h */
 };
 
 /*

@@ -13,6 +13,7 @@ const char *record_path(struct request *req, const struct record_kind *kind, con
 
 static const char *name_in_path(const struct request *req, const struct record_kind *kind)
 {
+    assert(kind != NULL);
     return capture(req, kind->capture != NULL ? kind->capture : "name");
 }
 
@@ -74,16 +75,26 @@ int record_exists(struct request *req, const struct record_kind *kind, bool *ret
     return rc == ERR_NOTFOUND ? OK : rc;
 }
 
-int record_read(struct request *req, const struct record_kind *kind)
+int record_delete(struct request *req, const struct record_kind *kind)
+{
+    return mount_delete(req, record_path(req, kind, name_in_path(req, kind)));
+}
+
+int record_route_exists(struct request *req, bool *ret_exists)
+{
+    return record_exists(req, req->route->records, ret_exists);
+}
+
+int record_route_read(struct request *req)
 {
     json_t *record;
-    int rc = record_load(req, kind, name_in_path(req, kind), &record);
+    int rc = record_load(req, req->route->records, name_in_path(req, req->route->records), &record);
     if (rc == OK)
         reply_data(req, json_incref(record));
     return rc;
 }
 
-int record_delete(struct request *req, const struct record_kind *kind)
+int record_route_delete(struct request *req)
 {
-    return mount_delete(req, record_path(req, kind, name_in_path(req, kind)));
+    return record_delete(req, req->route->records);
 }

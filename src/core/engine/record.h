@@ -32,12 +32,17 @@ int record_save(struct request *req, const struct record_kind *kind, const char 
 
 /* The stored record, or a new one, with the request's fields merged in; not saved yet. ret_is_new may be NULL. */
 int record_take(struct request *req, const struct record_kind *kind, json_t **ret_record, bool *ret_is_new) MUST_CHECK;
-/* For a route's `exists`. */
 int record_exists(struct request *req, const struct record_kind *kind, bool *ret_exists) MUST_CHECK;
-/* Answers with the whole record, so only for those without secrets. */
-int record_read(struct request *req, const struct record_kind *kind) MUST_CHECK;
 int record_delete(struct request *req, const struct record_kind *kind) MUST_CHECK;
 /* Answers with all names. info: see reply_names(); or NULL. */
 int record_list(struct request *req, const struct record_kind *kind, name_info *info) MUST_CHECK;
+
+/* ---- For route tables: the kind is the route's `records` ---- */
+
+int record_route_exists(struct request *req, bool *ret_exists);
+/* Answers with the whole record, so only for those without secrets. */
+int record_route_read(struct request *req);
+int record_route_delete(struct request *req);
+int record_route_list(struct request *req);
 
 #endif

@@ -6,6 +6,7 @@
 #include "base/json.h"
 #include "core/engine/event.h"
 #include "core/engine/lease.h"
+#include "core/engine/record.h"
 #include "secrets/aws/aws_private.h"
 
 static int rotate_root(struct request *req)
@@ -23,20 +24,22 @@ static const struct route aws_routes[] = {
      aws_config_lease_fields, NULL},
     {"config/rotate-root", OP_UPDATE, rotate_root, ROUTE_BLOCKS | ROUTE_FREES,
      "Replace the access key used to connect to AWS with a new one known only to this server.", NULL, NULL},
-    {"roles/", OP_LIST, aws_roles_list, 0, "List the roles.", list_fields, NULL},
+    {"roles/", OP_LIST, record_route_list, 0, "List the roles.", list_fields, .records = &aws_role_records},
     {"roles/@name", OP_READ, aws_role_read, 0, "Read a role.", NULL, NULL},
-    {"roles/@name", OP_UPDATE, aws_role_write, 0, "Create or update a role.", aws_role_fields, aws_role_exists},
-    {"roles/@name", OP_DELETE, aws_role_delete, 0, "Delete a role; credentials already created with it stay valid.",
-     NULL, NULL},
+    {"roles/@name", OP_UPDATE, aws_role_write, 0, "Create or update a role.", aws_role_fields, record_route_exists,
+     &aws_role_records},
+    {"roles/@name", OP_DELETE, record_route_delete, 0, "Delete a role; credentials already created with it stay valid.",
+     .records = &aws_role_records},
     {"orphans", OP_READ, aws_orphans_list, ROUTE_SUDO | ROUTE_BLOCKS,
      "List the IAM users that look like this mount's and have no lease.", aws_orphans_fields, NULL},
     {"orphans/delete", OP_UPDATE, aws_orphans_delete, ROUTE_SUDO | ROUTE_BLOCKS, "Delete IAM users that have no lease.",
      aws_orphans_delete_fields, NULL},
-    {"static-roles/", OP_LIST, aws_static_list, 0, "List the static roles.", list_fields, NULL},
+    {"static-roles/", OP_LIST, record_route_list, 0, "List the static roles.", list_fields,
+     .records = &aws_static_records},
     {"static-roles/@name", OP_READ, aws_static_read, 0, "Read a static role.", NULL, NULL},
     {"static-roles/@name", OP_UPDATE, aws_static_write, ROUTE_BLOCKS,
      "Manage the access key of an existing IAM user; a new key is created immediately.", aws_static_fields,
-     aws_static_exists},
+     record_route_exists, &aws_static_records},
     {"static-roles/@name", OP_DELETE, aws_static_delete, ROUTE_BLOCKS,
      "Stop managing an IAM user and delete the access keys created for it.", NULL, NULL},
     {"rotate-role/@name", OP_UPDATE, aws_static_rotate_now, ROUTE_BLOCKS | ROUTE_FREES,

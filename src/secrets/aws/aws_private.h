@@ -60,11 +60,9 @@ int aws_region_mark_if_new(struct request *req, json_t *config) MUST_CHECK;
 /* ---- role.c ---- */
 
 extern const struct field aws_role_fields[];
-int aws_roles_list(struct request *req);
 int aws_role_read(struct request *req);
 int aws_role_write(struct request *req);
-int aws_role_delete(struct request *req);
-int aws_role_exists(struct request *req, bool *ret_exists);
+extern const struct record_kind aws_role_records;
 /* The stored role, which the request keeps. ERR_INVALID with a sentence when there is none. */
 int aws_role_get(struct request *req, const char *name, json_t **ret_role) MUST_CHECK;
 bool aws_role_makes(const json_t *role, const char *credential_type);
@@ -129,11 +127,10 @@ const char *aws_sts_foreign_role(struct request *req, const json_t *config, cons
 /* ---- static_role.c, static_key.c: a user who stays, and whose key is replaced ---- */
 
 extern const struct field aws_static_fields[];
-int aws_static_list(struct request *req);
 int aws_static_read(struct request *req);
 int aws_static_write(struct request *req);
 int aws_static_delete(struct request *req);
-int aws_static_exists(struct request *req, bool *ret_exists);
+extern const struct record_kind aws_static_records;
 int aws_static_creds(struct request *req);
 int aws_static_rotate_now(struct request *req);
 /* When its lease has come round. */

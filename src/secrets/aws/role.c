@@ -63,7 +63,7 @@ static json_t *role_new(void)
     return role;
 }
 
-static const struct record_kind role_records = {.dir = "roles/"};
+const struct record_kind aws_role_records = {.dir = "roles/"};
 
 bool aws_role_makes(const json_t *role, const char *credential_type)
 {
@@ -72,18 +72,8 @@ bool aws_role_makes(const json_t *role, const char *credential_type)
 
 int aws_role_get(struct request *req, const char *name, json_t **ret_role)
 {
-    int rc = record_load(req, &role_records, name, ret_role);
+    int rc = record_load(req, &aws_role_records, name, ret_role);
     return rc == ERR_NOTFOUND ? fail(req, ERR_INVALID, "Role '%s' not found", name) : rc;
-}
-
-int aws_role_exists(struct request *req, bool *ret_exists)
-{
-    return record_exists(req, &role_records, ret_exists);
-}
-
-int aws_roles_list(struct request *req)
-{
-    return record_list(req, &role_records, NULL);
 }
 
 static json_t *joined(const json_t *list)
@@ -99,7 +89,7 @@ static json_t *joined(const json_t *list)
 int aws_role_read(struct request *req)
 {
     json_t *role;
-    int rc = mount_get(req, record_path(req, &role_records, capture(req, "name")), &role);
+    int rc = mount_get(req, record_path(req, &aws_role_records, capture(req, "name")), &role);
     if (rc != OK)
         return rc;
     json_object_set_new(role, "credential_type", joined(json_list_at(role, "credential_types")));
@@ -107,11 +97,6 @@ int aws_role_read(struct request *req)
     json_object_set_new(role, "expires_in_aws", json_boolean(json_flag(role, "expires_in_aws", false)));
     reply_data(req, role);
     return OK;
-}
-
-int aws_role_delete(struct request *req)
-{
-    return record_delete(req, &role_records);
 }
 
 /* ---- Writing ---- */
@@ -214,7 +199,7 @@ static int warn_of_foreign_roles(struct request *req, const json_t *role)
 
 int aws_role_write(struct request *req)
 {
-    const char *path = record_path(req, &role_records, capture(req, "name"));
+    const char *path = record_path(req, &aws_role_records, capture(req, "name"));
     struct err err = {0};
     json_t *role;
     int rc = mount_get(req, path, &role);

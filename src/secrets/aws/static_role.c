@@ -32,12 +32,12 @@ const struct field aws_static_fields[] = {
     {0},
 };
 
-static const struct record_kind role_records = {.dir = "static-roles/"};
+const struct record_kind aws_static_records = {.dir = "static-roles/"};
 static const char *const indexed[] = {"id", NULL};
 
 int aws_static_load(struct request *req, const char *name, int64_t number, json_t **ret_role)
 {
-    int rc = record_load(req, &role_records, name, ret_role);
+    int rc = record_load(req, &aws_static_records, name, ret_role);
     if (rc != OK)
         return rc;
     return number == 0 || json_int(*ret_role, "number", 0) == number ? OK : ERR_NOTFOUND;
@@ -45,7 +45,7 @@ int aws_static_load(struct request *req, const char *name, int64_t number, json_
 
 int aws_static_store(struct request *req, const char *name, const json_t *role)
 {
-    return record_save(req, &role_records, name, role);
+    return record_save(req, &aws_static_records, name, role);
 }
 
 bool aws_static_has_key(const json_t *role)
@@ -61,7 +61,7 @@ static int64_t end_s(const json_t *role)
 /* An IAM user has one role, so the role's name stands for the login. */
 static int with_lock(struct request *req, const char *name, rotation_step *fn, void *arg)
 {
-    return rotation_with_lock(req, record_path(req, &role_records, name), fn, arg);
+    return rotation_with_lock(req, record_path(req, &aws_static_records, name), fn, arg);
 }
 
 static int remove_role(struct request *req, void *arg)
@@ -75,7 +75,7 @@ static int remove_role(struct request *req, void *arg)
     if (rc == OK)
         rc = static_index_remove(req, indexed, name, role);
     if (rc == OK)
-        rc = record_delete(req, &role_records);
+        rc = record_delete(req, &aws_static_records);
     return event_if_ok(req, rc, "aws/static-role-delete", "static-roles/", name);
 }
 
@@ -116,11 +116,6 @@ static struct lease_terms terms_of(const json_t *role)
 }
 
 /* ---- Writing ---- */
-
-int aws_static_exists(struct request *req, bool *ret_exists)
-{
-    return record_exists(req, &role_records, ret_exists);
-}
 
 static int take_given(struct request *req, json_t *role)
 {
@@ -183,7 +178,7 @@ static int insert(struct request *req, void *role)
 static int create(struct request *req, void *role)
 {
     const char *name = capture(req, "name");
-    int rc = mount_has(req, record_path(req, &role_records, name));
+    int rc = mount_has(req, record_path(req, &aws_static_records, name));
     if (rc != ERR_NOTFOUND)
         return rc == OK ? ERR_CONFLICT : rc; /* the request starts over, as an update */
     rc = aws_static_take_over(req, role);
@@ -246,11 +241,6 @@ int aws_static_read(struct request *req)
     if (rc == OK)
         reply_role(req, role);
     return rc;
-}
-
-int aws_static_list(struct request *req)
-{
-    return record_list(req, &role_records, NULL);
 }
 
 static int delete_with_keys(struct request *req, void *arg)

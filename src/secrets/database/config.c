@@ -95,11 +95,6 @@ int database_config_each(struct request *req, database_config_visit *visit, void
     return OK;
 }
 
-int database_config_exists(struct request *req, bool *ret_exists)
-{
-    return record_exists(req, &database_config_records, ret_exists);
-}
-
 int database_config_list(struct request *req)
 {
     return reply_list(req, "config/");

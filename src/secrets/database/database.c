@@ -2,6 +2,7 @@
 #include "secrets/database/database.h"
 
 #include "core/engine/event.h"
+#include "core/engine/record.h"
 #include "core/engine/root_rotation.h"
 #include "secrets/database/database_private.h"
 
@@ -18,7 +19,7 @@ static const struct route routes[] = {
     {"config/:name", OP_READ, database_config_read, 0, "Read a connection's settings, without the password.",
      name_fields, NULL},
     {"config/:name", OP_UPDATE, database_config_write, ROUTE_BLOCKS, "Create or update a connection.",
-     database_config_fields, database_config_exists},
+     database_config_fields, record_route_exists, &database_config_records},
     {"config/:name", OP_DELETE, database_config_delete, ROUTE_BLOCKS,
      "Delete a connection; users already created remain until their leases expire.", name_fields, NULL},
     {"reset/:name", OP_UPDATE, database_reset, ROUTE_BLOCKS,
@@ -27,21 +28,22 @@ static const struct route routes[] = {
      "Restart a plugin, and reopen the connections that use it.", reload_fields, NULL},
     {"rotate-root/:name", OP_UPDATE, database_rotate_root, ROUTE_BLOCKS | ROUTE_FREES,
      "Change the password of the connection's user to a new one known only to this server.", name_fields, NULL},
-    {"roles/", OP_LIST, database_role_list, 0, "List the roles.", list_fields, NULL},
-    {"roles/:name", OP_READ, database_role_read, 0, "Read a role.", name_fields, NULL},
+    {"roles/", OP_LIST, record_route_list, 0, "List the roles.", list_fields, .records = &database_role_records},
+    {"roles/:name", OP_READ, record_route_read, 0, "Read a role.", name_fields, .records = &database_role_records},
     {"roles/:name", OP_UPDATE, database_role_write, 0, "Create or update a role.", database_role_fields,
-     database_role_exists},
+     record_route_exists, &database_role_records},
     {"roles/:name", OP_DELETE, database_role_delete, 0,
      "Delete a role; users already created for it remain until their leases expire.", name_fields, NULL},
     {"orphans", OP_READ, database_orphans_list, ROUTE_SUDO | ROUTE_BLOCKS,
      "List the database users that look like this mount's and have no lease.", database_orphans_fields, NULL},
     {"orphans/delete", OP_UPDATE, database_orphans_delete, ROUTE_SUDO | ROUTE_BLOCKS,
      "Delete database users that have no lease.", database_orphans_delete_fields, NULL},
-    {"static-roles/", OP_LIST, database_static_list, 0, "List the static roles.", list_fields, NULL},
+    {"static-roles/", OP_LIST, record_route_list, 0, "List the static roles.", list_fields,
+     .records = &database_static_records},
     {"static-roles/:name", OP_READ, database_static_read, 0, "Read a static role.", name_fields, NULL},
     {"static-roles/:name", OP_UPDATE, database_static_write, ROUTE_BLOCKS,
      "Manage the password of an existing database user; by default it is changed immediately.", database_static_fields,
-     database_static_exists},
+     record_route_exists, &database_static_records},
     {"static-roles/:name", OP_DELETE, database_static_delete, 0, "Stop managing a user's password; it stays as it is.",
      name_fields, NULL},
     {"static-creds/:name", OP_READ, database_static_creds, 0, "Read the current password of a static role.",

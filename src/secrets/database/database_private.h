@@ -22,7 +22,6 @@ extern const struct record_kind database_config_records;
 int database_config_write(struct request *req);
 int database_config_read(struct request *req);
 int database_config_list(struct request *req);
-int database_config_exists(struct request *req, bool *ret_exists);
 int database_reset(struct request *req);
 
 /* Of the request. ERR_INVALID, said, when there is none. */
@@ -44,10 +43,8 @@ int database_tidy_former(struct request *req);
 
 extern const struct field database_role_fields[];
 int database_role_write(struct request *req);
-int database_role_read(struct request *req);
 int database_role_delete(struct request *req);
-int database_role_list(struct request *req);
-int database_role_exists(struct request *req, bool *ret_exists);
+extern const struct record_kind database_role_records;
 /* Of the request. ERR_NOTFOUND, unsaid. */
 int database_role_get(struct request *req, const char *name, json_t **ret_role) MUST_CHECK;
 
@@ -61,11 +58,10 @@ int database_role_advise(struct request *req, const json_t *role) MUST_CHECK;
 /* ---- static_role.c ---- */
 
 extern const struct field database_static_fields[];
+extern const struct record_kind database_static_records;
 int database_static_write(struct request *req);
 int database_static_read(struct request *req);
 int database_static_delete(struct request *req);
-int database_static_list(struct request *req);
-int database_static_exists(struct request *req, bool *ret_exists);
 /* Of the request. ERR_NOTFOUND, unsaid. */
 int database_static_get(struct request *req, const char *name, json_t **ret_role) MUST_CHECK;
 int database_static_creds(struct request *req);

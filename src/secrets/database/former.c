@@ -35,7 +35,7 @@ int database_config_delete(struct request *req)
     const char *name = capture(req, "name");
     bool is_there;
     size_t n;
-    int rc = database_config_exists(req, &is_there);
+    int rc = record_exists(req, &database_config_records, &is_there);
     if (rc != OK || !is_there)
         return rc;
     database_disconnect(req, name);

@@ -30,31 +30,17 @@ const struct field database_role_fields[] = {
     {0},
 };
 
-static const struct record_kind role_records = {.dir = "roles/"};
+const struct record_kind database_role_records = {.dir = "roles/"};
 
 int database_role_get(struct request *req, const char *name, json_t **ret_role)
 {
-    return record_load(req, &role_records, name, ret_role);
-}
-
-int database_role_exists(struct request *req, bool *ret_exists)
-{
-    return record_exists(req, &role_records, ret_exists);
-}
-
-int database_role_list(struct request *req)
-{
-    return record_list(req, &role_records, NULL);
+    return record_load(req, &database_role_records, name, ret_role);
 }
 
 int database_role_delete(struct request *req)
 {
-    return event_if_ok(req, record_delete(req, &role_records), "database/role-delete", "roles/", capture(req, "name"));
-}
-
-int database_role_read(struct request *req)
-{
-    return record_read(req, &role_records);
+    return event_if_ok(req, record_delete(req, &database_role_records), "database/role-delete", "roles/",
+                       capture(req, "name"));
 }
 
 /* ---- Writing ---- */
@@ -106,6 +92,6 @@ int database_role_write(struct request *req)
     if (rc == OK)
         rc = database_role_advise(req, role);
     if (rc == OK)
-        rc = record_save(req, &role_records, capture(req, "name"), role);
+        rc = record_save(req, &database_role_records, capture(req, "name"), role);
     return event_if_ok(req, rc, event, "roles/", capture(req, "name"));
 }

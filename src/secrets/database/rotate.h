@@ -42,7 +42,6 @@ int database_check_role_users(struct request *req, const json_t *config, const c
 
 /* ---- static_role.c, static_rotate.c ---- */
 
-extern const struct record_kind database_static_records;
 const char *database_static_username(const json_t *role, bool is_alternate);
 bool database_static_has_two_users(const json_t *role);
 bool database_static_is_unfinished(const json_t *role);

@@ -65,11 +65,6 @@ bool database_static_awaits_first(const json_t *role)
     return database_static_is_unfinished(role) && json_flag(role, "next_is_first", false);
 }
 
-int database_static_exists(struct request *req, bool *ret_exists)
-{
-    return record_exists(req, &database_static_records, ret_exists);
-}
-
 /* ---- Writing ---- */
 
 static int check_format(struct request *req)
@@ -236,11 +231,6 @@ int database_static_read(struct request *req)
     warn_if_unverified(req, role);
     reply_data(req, json_incref(data));
     return OK;
-}
-
-int database_static_list(struct request *req)
-{
-    return record_list(req, &database_static_records, NULL);
 }
 
 int database_static_remove(struct request *req, const char *name, const json_t *role)

@@ -71,23 +71,3 @@ int oidc_role_write(struct request *req)
         json_object_set_new(role, "client_id", json_string(client_id));
     return record_save(req, &oidc_roles, capture(req, "name"), role);
 }
-
-int oidc_role_exists(struct request *req, bool *ret_exists)
-{
-    return record_exists(req, &oidc_roles, ret_exists);
-}
-
-int oidc_role_read(struct request *req)
-{
-    return record_read(req, &oidc_roles);
-}
-
-int oidc_role_delete(struct request *req)
-{
-    return record_delete(req, &oidc_roles);
-}
-
-int oidc_role_list(struct request *req)
-{
-    return record_list(req, &oidc_roles, NULL);
-}

@@ -204,11 +204,6 @@ int provider_delete(struct request *req)
     return record_delete(req, &oidc_providers);
 }
 
-int provider_exists(struct request *req, bool *ret_exists)
-{
-    return record_exists(req, &oidc_providers, ret_exists);
-}
-
 /* ---- What others find out by: OpenID Connect Discovery 1.0 ---- */
 
 int provider_discovery(struct request *req)

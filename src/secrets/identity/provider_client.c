@@ -149,11 +149,6 @@ int client_write(struct request *req)
 
 /* ---- The rest ---- */
 
-int client_read(struct request *req)
-{
-    return record_read(req, &oidc_clients);
-}
-
 static int describe(struct request *req, const char *name, json_t **ret_info)
 {
     json_t *client;
@@ -183,11 +178,6 @@ int client_delete(struct request *req)
     if (rc == OK)
         rc = delete_shards(req, id);
     return rc == OK ? record_delete(req, &oidc_clients) : rc;
-}
-
-int client_exists(struct request *req, bool *ret_exists)
-{
-    return record_exists(req, &oidc_clients, ret_exists);
 }
 
 /* ---- Who may log in to one ---- */

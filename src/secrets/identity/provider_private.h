@@ -67,25 +67,16 @@ int provider_refuse(struct request *req, int status, const char *error, const ch
 /* ---- Handlers ---- */
 
 int assignment_write(struct request *req);
-int assignment_read(struct request *req);
 int assignment_delete(struct request *req);
-int assignment_list(struct request *req);
-int assignment_exists(struct request *req, bool *ret_exists);
 int scope_write(struct request *req);
-int scope_read(struct request *req);
 int scope_delete(struct request *req);
-int scope_list(struct request *req);
-int scope_exists(struct request *req, bool *ret_exists);
 int client_write(struct request *req);
-int client_read(struct request *req);
 int client_delete(struct request *req);
 int client_list(struct request *req);
-int client_exists(struct request *req, bool *ret_exists);
 int provider_write(struct request *req);
 int provider_read(struct request *req);
 int provider_delete(struct request *req);
 int provider_list(struct request *req);
-int provider_exists(struct request *req, bool *ret_exists);
 int provider_discovery(struct request *req);
 int provider_jwks(struct request *req);
 int provider_authorize(struct request *req);

@@ -30,27 +30,12 @@ int assignment_write(struct request *req)
     return rc == OK ? record_save(req, &oidc_assignments, capture(req, "name"), assignment) : rc;
 }
 
-int assignment_read(struct request *req)
-{
-    return record_read(req, &oidc_assignments);
-}
-
 int assignment_delete(struct request *req)
 {
     if (strcmp(capture(req, "name"), EVERYBODY) == 0)
         return fail(req, ERR_INVALID, "deletion of assignment \"" EVERYBODY "\" not allowed");
     int rc = record_check_unused(req, "assignment", &oidc_clients, "assignments", "clients");
     return rc == OK ? record_delete(req, &oidc_assignments) : rc;
-}
-
-int assignment_list(struct request *req)
-{
-    return record_list(req, &oidc_assignments, NULL);
-}
-
-int assignment_exists(struct request *req, bool *ret_exists)
-{
-    return record_exists(req, &oidc_assignments, ret_exists);
 }
 
 /* ---- Scopes ---- */
@@ -66,23 +51,8 @@ int scope_write(struct request *req)
     return rc == OK ? record_save(req, &oidc_scopes, capture(req, "name"), scope) : rc;
 }
 
-int scope_read(struct request *req)
-{
-    return record_read(req, &oidc_scopes);
-}
-
 int scope_delete(struct request *req)
 {
     int rc = record_check_unused(req, "scope", &oidc_providers, "scopes_supported", "providers");
     return rc == OK ? record_delete(req, &oidc_scopes) : rc;
-}
-
-int scope_list(struct request *req)
-{
-    return record_list(req, &oidc_scopes, NULL);
-}
-
-int scope_exists(struct request *req, bool *ret_exists)
-{
-    return record_exists(req, &oidc_scopes, ret_exists);
 }

@@ -2,6 +2,7 @@
 /* pki.c — the table of requests. */
 #include "secrets/pki/pki.h"
 
+#include "core/engine/record.h"
 #include "secrets/pki/acme/acme.h"
 
 /* Certificates for who proves that a name is his (RFC 8555). Each of these directories has its own accounts. */
@@ -52,12 +53,12 @@ static const struct route routes[] = {
      NULL},
 
     /* Roles. */
-    {"roles/", OP_LIST, pki_role_list, 0, "List the roles.", list_fields, NULL},
+    {"roles/", OP_LIST, record_route_list, 0, "List the roles.", list_fields, .records = &pki_role_records},
     {"roles/:name", OP_UPDATE, pki_role_write, 0, "Create or replace a role.", pki_role_fields, NULL},
     {"roles/:name", OP_PATCH, pki_role_patch, 0, "Change part of a role.", pki_role_fields, NULL},
-    {"roles/:name", OP_READ, pki_role_read, 0, "Read a role.", NULL, NULL},
-    {"roles/:name", OP_DELETE, pki_role_delete, 0, "Delete a role; certificates already issued stay valid.", NULL,
-     NULL},
+    {"roles/:name", OP_READ, record_route_read, 0, "Read a role.", .records = &pki_role_records},
+    {"roles/:name", OP_DELETE, record_route_delete, 0, "Delete a role; certificates already issued stay valid.",
+     .records = &pki_role_records},
 
     /* Authorities. */
     {"root/generate/:exported", OP_UPDATE, pki_root_generate, 0, "Generate a root CA.", pki_root_fields, NULL},

@@ -350,9 +350,7 @@ int pki_config_keys_write(struct request *req);
 
 int pki_role_write(struct request *req);
 int pki_role_patch(struct request *req);
-int pki_role_read(struct request *req);
-int pki_role_delete(struct request *req);
-int pki_role_list(struct request *req);
+extern const struct record_kind pki_role_records;
 
 int pki_issue(struct request *req);
 int pki_sign(struct request *req);

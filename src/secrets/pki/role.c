@@ -32,17 +32,17 @@ static const char anything[] =
     "\"cn_validations\": [\"disabled\"], \"require_cn\": false, \"server_flag\": false, \"client_flag\": false,"
     "\"key_type\": \"any\"}";
 
-static const struct record_kind role_records = {.dir = "roles/"};
+const struct record_kind pki_role_records = {.dir = "roles/"};
 
 int pki_role_load(struct request *req, const char *name, json_t **ret_role)
 {
-    return record_load(req, &role_records, name, ret_role);
+    return record_load(req, &pki_role_records, name, ret_role);
 }
 
 int pki_role_load_shared(struct request *req, const char *name, const json_t **ret_role)
 {
     json_t *role;
-    int rc = mount_get_shared(req, record_path(req, &role_records, name), &role);
+    int rc = mount_get_shared(req, record_path(req, &pki_role_records, name), &role);
     if (rc != OK)
         return rc;
     request_own(req, role);
@@ -114,7 +114,7 @@ static int save(struct request *req, json_t *role)
     if (rc == OK)
         rc = take_subject_order(req, role);
     if (rc == OK)
-        rc = record_save(req, &role_records, capture(req, "name"), role);
+        rc = record_save(req, &pki_role_records, capture(req, "name"), role);
     if (rc == OK && item_find(req, &issuer_items, json_str(role, "issuer_ref", ""), &issuer) != OK) {
         req->err = (struct err){0}; /* it may be made later */
         reply_warn(req, "there is no issuer %s yet", json_str(role, "issuer_ref", ""));
@@ -136,19 +136,4 @@ int pki_role_patch(struct request *req)
     if (rc == ERR_NOTFOUND)
         return fail(req, ERR_INVALID, "Unable to fetch role entry to patch");
     return rc == OK ? save(req, role) : rc;
-}
-
-int pki_role_read(struct request *req)
-{
-    return record_read(req, &role_records);
-}
-
-int pki_role_delete(struct request *req)
-{
-    return record_delete(req, &role_records);
-}
-
-int pki_role_list(struct request *req)
-{
-    return record_list(req, &role_records, NULL);
 }

@@ -10,11 +10,6 @@ static const char usual[] = "{\"issuer\": \"\", \"account_name\": \"\", \"period
 
 const struct record_kind totp_keys = {.dir = "keys/"};
 
-int totp_key_list(struct request *req)
-{
-    return record_list(req, &totp_keys, NULL);
-}
-
 int totp_key_read(struct request *req)
 {
     json_t *key;
@@ -26,11 +21,6 @@ int totp_key_read(struct request *req)
     json_object_del(key, "spent");
     reply_data(req, json_incref(key));
     return OK;
-}
-
-int totp_key_delete(struct request *req)
-{
-    return record_delete(req, &totp_keys);
 }
 
 /* ---- Checking ---- */

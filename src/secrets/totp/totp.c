@@ -2,6 +2,7 @@
 /* totp.c — the map of the totp engine. */
 #include "secrets/totp/totp.h"
 
+#include "core/engine/record.h"
 #include "secrets/totp/totp_private.h"
 
 static const struct field key_fields[] = {
@@ -32,10 +33,10 @@ static const struct field code_fields[] = {
 };
 
 static const struct route routes[] = {
-    {"keys/", OP_LIST, totp_key_list, 0, "List the keys.", list_fields, NULL},
+    {"keys/", OP_LIST, record_route_list, 0, "List the keys.", list_fields, .records = &totp_keys},
     {"keys/@name", OP_READ, totp_key_read, 0, "Read a key's settings, without the key itself.", NULL, NULL},
     {"keys/@name", OP_UPDATE, totp_key_write, 0, "Generate or import a key.", key_fields, NULL},
-    {"keys/@name", OP_DELETE, totp_key_delete, 0, "Delete a key.", NULL, NULL},
+    {"keys/@name", OP_DELETE, record_route_delete, 0, "Delete a key.", .records = &totp_keys},
     {"code/@name", OP_READ, totp_code_read, 0, "Generate the current code.", NULL, NULL},
     {"code/@name", OP_UPDATE, totp_code_check, 0, "Verify a code; each code is accepted only once.", code_fields, NULL},
     {0},

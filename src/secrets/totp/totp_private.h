@@ -15,10 +15,8 @@
 
 /* ---- key.c ---- */
 
-int totp_key_list(struct request *req);
 int totp_key_read(struct request *req);
 int totp_key_write(struct request *req);
-int totp_key_delete(struct request *req);
 
 extern const struct record_kind totp_keys;
 

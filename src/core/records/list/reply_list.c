@@ -2,6 +2,7 @@
 /*
  * reply_list.c — lists of names, which may be a million: their answer is written as text, without a tree.
  */
+#include <assert.h>
 #include <string.h>
 
 #include "base/json_text.h"
@@ -97,4 +98,10 @@ int record_list(struct request *req, const struct record_kind *kind, name_info *
         names_add(names, kind->built_in);
     int rc = mount_names(req, kind->dir, names);
     return rc == OK ? reply_names(req, info) : rc;
+}
+
+int record_route_list(struct request *req)
+{
+    assert(req->route->records != NULL);
+    return record_list(req, req->route->records, NULL);
 }
