@@ -214,8 +214,7 @@ void import_drop(struct import *import, const char *prefix)
 int import_put(struct import *import, const char *path, json_t *value)
 {
     struct request *req = import_request(import);
-    int rc = mount_put(req, path, value);
-    json_decref(value);
+    int rc = mount_put_new(req, path, value);
     if (rc == ERR_INVALID)
         import_leave_out(import, path, "Its path cannot be stored here: " TXN_PATH_RULE ".",
                          "Copy it to a path that fits, on the old server.");
@@ -233,8 +232,7 @@ int import_copy(struct import *import, const char *from, const char *to)
 
 int import_put_core(struct import *import, const char *path, json_t *value)
 {
-    int rc = txn_put(import_request(import)->txn, path, value);
-    json_decref(value);
+    int rc = txn_put_new(import_request(import)->txn, path, value);
     return rc == OK ? OK : err_set(import->err, rc, "%s cannot be written: %s", path, err_default_text(rc));
 }
 

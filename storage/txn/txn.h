@@ -77,6 +77,8 @@ int txn_get_shared(struct txn *txn, const char *path, json_t **ret_value) MUST_C
 int txn_has(struct txn *txn, const char *path) MUST_CHECK;
 /* The value is copied (as text); the caller keeps its reference. ERR_INVALID for a bad path. */
 int txn_put(struct txn *txn, const char *path, const json_t *value) MUST_CHECK;
+/* The same, but releases the value, also on errors. */
+int txn_put_new(struct txn *txn, const char *path, json_t *value) MUST_CHECK;
 /* The same for a value that is JSON text already. */
 int txn_put_text(struct txn *txn, const char *path, const struct buf *text) MUST_CHECK;
 /*

@@ -143,6 +143,13 @@ int txn_put(struct txn *txn, const char *path_text, const json_t *value)
     return txn_put_text(txn, path_text, &txn->scratch);
 }
 
+int txn_put_new(struct txn *txn, const char *path_text, json_t *value)
+{
+    int rc = txn_put(txn, path_text, value);
+    json_decref(value);
+    return rc;
+}
+
 int txn_put_shared(struct txn *txn, const char *path_text, json_t *value)
 {
     unsigned char key[STORE_KEY_SIZE];

@@ -37,8 +37,7 @@ static int put_wrapper(struct request *req, const char *realm, const unsigned ch
     seal_root_wrapper(unseal_key, wrapper);
     hex_encode(wrapper, sizeof wrapper, hex);
     json_t *record = json_pack("{s:s}", "root_wrapper", hex);
-    int rc = txn_put(req->txn, arena_join(&req->arena, "/own/", realm, "/core/join", NULL), record);
-    json_decref(record);
+    int rc = txn_put_new(req->txn, arena_join(&req->arena, "/own/", realm, "/core/join", NULL), record);
     secret_wipe(wrapper, sizeof wrapper);
     secret_wipe(hex, sizeof hex);
     return rc;

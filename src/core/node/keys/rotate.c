@@ -94,9 +94,7 @@ int rotate_write_use(struct request *req, uint64_t *ret_records)
     if (rc != OK)
         return rc;
     json_t *use = json_pack("{s:I, s:I}", "term", (json_int_t)status.term, "records", (json_int_t)status.records);
-    rc = txn_put(req->txn, USE_PATH, use);
-    json_decref(use);
-    return rc;
+    return txn_put_new(req->txn, USE_PATH, use);
 }
 
 /* ---- When it rotates by itself ---- */
@@ -135,7 +133,5 @@ int rotate_config_write(struct request *req, const struct rotate_config *config)
         return fail(req, ERR_INVALID, "interval must be at most ten years");
     json_t *record = json_pack("{s:b, s:I, s:I}", "enabled", config->enabled, "max_operations",
                                (json_int_t)config->max_operations, "interval", (json_int_t)config->interval_s);
-    int rc = txn_put(req->txn, CONFIG_PATH, record);
-    json_decref(record);
-    return rc;
+    return txn_put_new(req->txn, CONFIG_PATH, record);
 }

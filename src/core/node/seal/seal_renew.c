@@ -52,9 +52,7 @@ int seal_vouch(struct request *req, const json_t *config)
     if (rc != OK)
         return rc;
     json_object_set_new(join, "recovery", json_string(json_str(config, "recovery", "")));
-    rc = txn_put(req->txn, "core/join", join);
-    json_decref(join);
-    return rc;
+    return txn_put_new(req->txn, "core/join", join);
 }
 
 /* As the transaction sees it, so that a change that comes between is noticed; a new reference. */

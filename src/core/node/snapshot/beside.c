@@ -85,9 +85,7 @@ static int carry_record(struct txn *from, struct txn *to, const char *path)
     int rc = txn_get(from, path, &record);
     if (rc != OK)
         return rc == ERR_NOTFOUND ? OK : rc;
-    rc = txn_put(to, path, record);
-    json_decref(record);
-    return rc;
+    return txn_put_new(to, path, record);
 }
 
 static int carry_dir(struct txn *from, struct txn *to, const char *dir)

@@ -96,8 +96,7 @@ static int begin_if_due(struct request *req, void *arg)
     if (!recovery->has_begun)
         return OK;
     record = json_pack("{s:I, s:s}", "epoch", (json_int_t)req->epoch, "site", recovery->site_id);
-    rc = txn_put(req->txn, RECORD, record);
-    json_decref(record);
+    rc = txn_put_new(req->txn, RECORD, record);
     return rc == OK ? quarantine_begin(req) : rc;
 }
 

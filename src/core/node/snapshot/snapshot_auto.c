@@ -110,9 +110,7 @@ static int make_due(struct request *req, const char *name)
     if (rc != OK)
         return rc == ERR_NOTFOUND ? OK : rc;
     json_object_del(status, "next_ms");
-    rc = txn_put(req->txn, path, status);
-    json_decref(status);
-    return rc;
+    return txn_put_new(req->txn, path, status);
 }
 
 int snapshot_auto_write(struct request *req, const char *name, const json_t *config)

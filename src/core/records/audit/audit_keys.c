@@ -30,9 +30,7 @@ int audit_key_keep(struct txn *txn, const char *path, const json_t *device)
     if (rc != OK)
         return rc;
     json_object_set_new(keys, path, json_pack("{s:s}", "salt", json_str(device, "salt", "")));
-    rc = txn_put(txn, KEYS_PATH, keys);
-    json_decref(keys);
-    return rc;
+    return txn_put_new(txn, KEYS_PATH, keys);
 }
 
 int audit_key_assign(struct core *core, struct txn *txn, const char *path, json_t *device)

@@ -130,9 +130,7 @@ int cors_enable(struct request *req, const json_t *origins, const json_t *header
         json_array_extend(all, (json_t *)headers);
     json_t *config = json_pack("{s:O, s:o, s:b}", "allowed_origins", origins, "allowed_headers", all,
                                "allow_credentials", allows_credentials);
-    rc = txn_put(req->txn, RECORD_PATH, config);
-    json_decref(config);
-    return rc;
+    return txn_put_new(req->txn, RECORD_PATH, config);
 }
 
 int cors_disable(struct request *req)

@@ -58,8 +58,7 @@ int expiry_outside_quarantine(struct request *req, int64_t when_s, int64_t *ret_
 
 int expiry_file_entry(struct request *req, int64_t when_s, char kind, const char *uid, json_t *value)
 {
-    int rc = txn_put(req->txn, expiry_entry_path(req, when_s, kind, uid), value);
-    json_decref(value);
+    int rc = txn_put_new(req->txn, expiry_entry_path(req, when_s, kind, uid), value);
     if (rc == OK && when_s <= lease_now_s(req) + EXPIRY_SLEEP_S_MAX)
         req->expiry_changed = true;
     return rc;

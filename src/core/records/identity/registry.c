@@ -366,9 +366,7 @@ static const char *set_path(struct request *req, enum registry_set set, const ch
 
 int registry_set_add(struct request *req, enum registry_set set, const char *of, const char *id)
 {
-    json_t *nothing = json_object();
-    int rc = txn_put(req->txn, set_path(req, set, of, id), nothing);
-    json_decref(nothing);
+    int rc = txn_put_new(req->txn, set_path(req, set, of, id), json_object());
     return say(req, rc);
 }
 

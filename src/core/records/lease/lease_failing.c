@@ -25,10 +25,7 @@ int lease_note_failing(struct request *req, const struct lease *lease)
 {
     if (lease->attempts < LEASE_FAILING_ATTEMPTS)
         return OK;
-    json_t *id = json_string(lease->id);
-    int rc = txn_put(req->txn, failing_path(req, lease), id);
-    json_decref(id);
-    return rc;
+    return txn_put_new(req->txn, failing_path(req, lease), json_string(lease->id));
 }
 
 int lease_forget_failing(struct request *req, const struct lease *lease)

@@ -233,9 +233,7 @@ static int note_progress(struct request *own, void *arg)
     json_t *value = json_pack("{s:s, s:s}", "to", progress->sweep->root, "after", progress->sweep->after);
     own->is_requested = progress->sweep->is_requested;
     quarantine_exempt(own, value);
-    int rc = txn_put(own->txn, entry, value);
-    json_decref(value);
-    return rc;
+    return txn_put_new(own->txn, entry, value);
 }
 
 /* It may have been worked off since it was met: then what is in the directory now is new, and not meant. */

@@ -50,10 +50,7 @@ int mount_check_moves(struct request *req)
 static int freeze(struct request *req, void *arg)
 {
     const struct mount_moving *job = arg;
-    json_t *nothing = json_object();
-    int rc = txn_put(req->txn, mount_left_path(req, job->uuid), nothing);
-    json_decref(nothing);
-    return rc;
+    return txn_put_new(req->txn, mount_left_path(req, job->uuid), json_object());
 }
 
 /* ---- Copying ---- */

@@ -134,10 +134,7 @@ static json_t *changed_rows(const struct change *change, size_t first, size_t en
 /* Writes {member: value}. */
 static int put_record(struct request *req, const char *path, const char *member, json_t *value)
 {
-    json_t *record = json_pack("{s:O}", member, value);
-    int rc = txn_put(req->txn, path, record);
-    json_decref(record);
-    return rc;
+    return txn_put_new(req->txn, path, json_pack("{s:O}", member, value));
 }
 
 /* Gives the part a new mark, or deletes it if it has no rows. */

@@ -13,10 +13,7 @@ static const char *former_path(struct request *req, const char *old_id)
 
 int namespace_put_former(struct request *req, const char *old_id, const char *id)
 {
-    json_t *record = json_pack("{s:s}", "id", id);
-    int rc = txn_put(req->txn, former_path(req, old_id), record);
-    json_decref(record);
-    return rc;
+    return txn_put_new(req->txn, former_path(req, old_id), json_pack("{s:s}", "id", id));
 }
 
 const char *namespace_current_name(struct request *req, const char *name)

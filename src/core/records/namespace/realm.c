@@ -47,9 +47,7 @@ int realm_put_record(struct request *req, const char *realm, const char *parent,
     json_t *record = json_pack("{s:s, s:b}", "in", parent, "sealed", is_sealed);
     if (usage != NULL)
         json_object_update(record, usage);
-    int rc = txn_put(req->txn, record_path(req, realm), record);
-    json_decref(record);
-    return rc;
+    return txn_put_new(req->txn, record_path(req, realm), record);
 }
 
 bool realm_is_unknown(struct request *req, const char *realm)

@@ -67,10 +67,7 @@ static const char *mark_path(struct request *req, const char *name)
 
 static int put_mark(struct request *req, const char *name)
 {
-    json_t *nothing = json_object();
-    int rc = txn_put(req->txn, mark_path(req, name), nothing);
-    json_decref(nothing);
-    return rc;
+    return txn_put_new(req->txn, mark_path(req, name), json_object());
 }
 
 int policy_record_load(struct request *req, const char *name, struct policy_record *ret_record)

@@ -65,10 +65,7 @@ static int note_here(struct request *req, const char *token_hash)
     int rc = txn_tag(req->txn, path, tag);
     if (rc != OK || memcmp(tag, none, sizeof none) != 0)
         return rc;
-    json_t *nothing = json_object();
-    rc = txn_put(req->txn, path, nothing);
-    json_decref(nothing);
-    return rc;
+    return txn_put_new(req->txn, path, json_object());
 }
 
 int cubbyhole_put(struct request *req, const char *token_hash, const char *path, const json_t *value)

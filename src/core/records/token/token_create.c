@@ -105,10 +105,7 @@ static void seal_namespace(const struct request *req, json_t *record)
 /* hash: NULL where the path ends in it. */
 static int put_index(struct request *req, const char *path, const char *hash)
 {
-    json_t *value = json_pack("{s:s*}", "hash", hash);
-    int rc = txn_put(req->txn, path, value);
-    json_decref(value);
-    return rc;
+    return txn_put_new(req->txn, path, json_pack("{s:s*}", "hash", hash));
 }
 
 /* A full quota does not stop a root token of the cluster, which may be about to raise it. Those of namespaces cannot.

@@ -112,8 +112,7 @@ static int make_orphan(struct request *req, const char *parent, const char *hash
     int rc = txn_get(req->txn, token_record_path(req, hash), &record);
     if (rc == OK) {
         json_object_set_new(record, "parent", json_string(""));
-        rc = txn_put(req->txn, token_record_path(req, hash), record);
-        json_decref(record);
+        rc = txn_put_new(req->txn, token_record_path(req, hash), record);
     }
     if (rc == OK || rc == ERR_NOTFOUND)
         rc = txn_delete(req->txn, token_child_path(req, parent, hash));
