@@ -9,7 +9,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/buf.h"
 #include "base/cond.h"
 
 #define LOOKUP_MS 10000 /* the system asks the second name server after five seconds */

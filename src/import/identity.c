@@ -11,7 +11,6 @@
 #include "base/json.h"
 #include "core/records/identity/member.h"
 #include "core/records/identity/registry.h"
-#include "core/records/namespace/namespace.h"
 #include "core/engine/request.h"
 #include "core/engine/token_params.h"
 #include "import/import_private.h"

@@ -6,7 +6,6 @@
 #include "base/duration.h"
 #include "base/json.h"
 #include "base/text.h"
-#include "core/records/mount/mount.h"
 #include "core/engine/field.h"
 #include "core/engine/request.h"
 #include "core/engine/internal.h"

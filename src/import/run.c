@@ -10,7 +10,6 @@
 #include "core/records/mount/mount.h"
 #include "core/engine/request.h"
 #include "core/node/seal/seal.h"
-#include "core/node/snapshot/snapshot.h"
 #include "core/records/request/request_run.h"
 #include "core/records/token/token.h"
 #include "import/import_private.h"

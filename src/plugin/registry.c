@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "base/clock.h"
-#include "base/cond.h"
 #include "base/job.h"
 #include "base/json.h"
 #include "base/log.h"

@@ -17,7 +17,6 @@
 #include "base/log.h"
 #include "base/pool.h"
 #include "core/records/expiry/quarantine_record.h"
-#include "core/records/mount/mount.h"
 #include "core/records/request/request_run.h"
 #include "plugin/host.h"
 #include "plugin_mount/call.h"

@@ -3,7 +3,6 @@
  * system_view.c — pb.SystemView: what a plugin may know of its mount, the cluster and its callers.
  */
 #include "base/json.h"
-#include "core/context/core.h"
 #include "core/engine/password_store.h"
 #include "core/records/identity/holder.h"
 #include "core/records/identity/registry.h"

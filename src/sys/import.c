@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "base/url.h"
-#include "core/context/core.h"
 #include "core/engine/field.h"
 #include "core/engine/request.h"
 #include "core/records/token/token.h"

@@ -6,7 +6,6 @@
 #include "core/node/namespace/namespace_admin.h"
 #include "core/engine/request.h"
 #include "core/node/namespace/realm_seal.h"
-#include "core/records/namespace/realm.h"
 #include "sys/handlers.h"
 
 const struct field sys_namespace_unseal_fields[] = {

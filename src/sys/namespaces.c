@@ -9,7 +9,6 @@
 #include "core/node/namespace/realm_seal.h"
 #include "core/records/policy/policy.h"
 #include "core/engine/request.h"
-#include "core/records/namespace/realm.h"
 #include "storage/txn/names.h"
 #include "storage/txn/txn.h"
 #include "sys/handlers.h"

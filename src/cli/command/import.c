@@ -11,7 +11,6 @@
 #include "cli/command/send_file.h"
 #include "cli/options.h"
 #include "cli/output/output.h"
-#include "cli/output/secret_reply.h"
 #include "cli/output/text.h"
 #include "cli/prompt.h"
 #include "base/file.h"

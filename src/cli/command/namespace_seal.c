@@ -4,7 +4,6 @@
 #include "cli/command/keys.h"
 #include "cli/command/seal_status.h"
 #include "cli/options.h"
-#include "cli/output/output.h"
 
 static const char *seal_path(struct cli *cli, const char *action)
 {

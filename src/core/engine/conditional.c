@@ -7,7 +7,6 @@
 #include "base/json.h"
 #include "core/context/core_private.h"
 #include "core/engine/internal.h"
-#include "core/engine/mount.h"
 
 #define HTTP_DATE "%a, %d %b %Y %H:%M:%S"
 

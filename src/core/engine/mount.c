@@ -8,7 +8,6 @@
 #include "core/context/core_private.h"
 #include "core/engine/internal.h"
 #include "storage/txn/batch.h"
-#include "storage/txn/names.h"
 
 int64_t mount_default_ttl_s(const struct request *req, const struct mount *mount)
 {

@@ -9,7 +9,6 @@
 #include "core/engine/request.h"
 #include "core/node/namespace/namespace_admin.h"
 #include "core/node/state/node_private.h"
-#include "core/records/mount/mount.h"
 #include "core/records/request/request_run.h"
 
 #define FIRST_MS    900000

@@ -8,7 +8,6 @@
 #include <string.h>
 
 #include "base/clock.h"
-#include "core/context/core_private.h"
 #include "core/pipeline/metrics_routes.h"
 #include "core/records/namespace/namespace.h"
 #include "core/pipeline/request_private.h"

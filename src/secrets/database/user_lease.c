@@ -12,7 +12,6 @@
  *   "expires", "longest"     see expiration.c
  */
 #include "base/json.h"
-#include "core/engine/lease.h"
 #include "core/engine/request.h"
 #include "secrets/database/database_private.h"
 

@@ -4,7 +4,6 @@
 
 #include "base/json.h"
 #include "core/records/credential/credential.h"
-#include "core/records/credential/entity_sweep.h"
 #include "core/records/identity/origin.h"
 #include "core/records/lease/lease_warnings.h"
 #include "core/records/mount/mount.h"

@@ -12,7 +12,6 @@
 #include "crypto/jwt.h"
 #include "import/import.h"
 #include "secrets/identity/identity_private.h"
-#include "secrets/identity/oidc_private.h"
 #include "secrets/identity/provider_private.h"
 
 static json_t *seconds(const json_t *record, const char *name)

@@ -12,7 +12,6 @@
 #include "base/text.h"
 #include "core/engine/event.h"
 #include "core/engine/request.h"
-#include "crypto/key_der.h"
 #include "crypto/x509_text.h"
 #include "secrets/item.h"
 #include "secrets/pki/pki_private.h"

@@ -5,7 +5,6 @@
  */
 #include <string.h>
 
-#include "base/encoding.h"
 #include "import/import.h"
 #include "base/json.h"
 #include "core/engine/request.h"

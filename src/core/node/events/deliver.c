@@ -9,7 +9,6 @@
 #include "base/failpoint.h"
 #include "base/turns.h"
 #include "core/engine/request.h"
-#include "core/node/events/event.h"
 #include "core/node/events/events_private.h"
 #include "core/records/namespace/namespace.h"
 #include "raft/log.h"

@@ -11,7 +11,6 @@
 #include "base/clock.h"
 #include "base/secret.h"
 #include "core/context/core.h"
-#include "core/node/events/event.h"
 #include "core/node/events/events_private.h"
 #include "event/filter.h"
 #include "core/records/policy/policy.h"

@@ -9,7 +9,6 @@
 #include "core/records/identity/registry.h"
 #include "core/records/lease/lease.h"
 #include "core/records/mount/mount.h"
-#include "core/records/namespace/namespace.h"
 #include "core/engine/request.h"
 #include "core/records/request/request_run.h"
 #include "core/records/token/token.h"

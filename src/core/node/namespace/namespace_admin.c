@@ -12,7 +12,6 @@
 #include "core/node/namespace/realm_seal.h"
 #include "core/node/state/node_private.h"
 #include "core/records/event/event_backfill.h"
-#include "core/records/mount/mount.h"
 #include "core/records/mount_admin/mount_private.h"
 #include "core/records/namespace/namespace_private.h"
 #include "core/records/namespace/namespace_rules.h"
@@ -21,7 +20,6 @@
 #include "core/records/namespace/realm.h"
 #include "core/records/token/token.h"
 #include "storage/barrier/barrier.h"
-#include "storage/txn/names.h"
 #include "storage/txn/txn.h"
 
 #define UNLOCK_KEY_LENGTH 24

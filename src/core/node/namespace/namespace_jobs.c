@@ -17,7 +17,6 @@
 #include "core/node/namespace/namespace_admin.h"
 #include "core/records/namespace/namespace_private.h"
 #include "core/records/quota/quota.h"
-#include "core/engine/internal.h"
 #include "core/records/request/request_run.h"
 #include "storage/txn/txn.h"
 

@@ -6,7 +6,6 @@
 #include "config/hcl.h"
 #include "core/engine/request.h"
 #include "core/node/namespace/realm_seal.h"
-#include "core/records/namespace/realm.h"
 #include "core/node/seal/recipients.h"
 #include "seal/shares.h"
 

@@ -11,11 +11,9 @@
 
 #include "base/json.h"
 #include "core/node/seal/seal_private.h"
-#include "core/node/state/node_private.h"
 #include "core/engine/request.h"
 #include "core/node/namespace/realm_seal_private.h"
 #include "core/records/expiry/quarantine_record.h"
-#include "storage/barrier/realm.h"
 #include "storage/txn/path.h"
 #include "storage/txn/txn.h"
 

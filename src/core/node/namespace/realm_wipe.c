@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "base/failpoint.h"
-#include "core/node/state/node_private.h"
 #include "core/records/namespace/namespace.h"
 #include "core/engine/request.h"
 #include "core/node/namespace/realm_seal_private.h"

@@ -2,7 +2,6 @@
 /* contacts.c — how a leader's last announcement on each link went, and when the next is due. */
 #include <string.h>
 
-#include "base/clock.h"
 #include "base/log.h"
 #include "core/node/site/site_private.h"
 

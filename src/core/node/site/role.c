@@ -5,7 +5,6 @@
 #include "base/log.h"
 #include "core/node/cluster/autopilot.h"
 #include "core/node/site/site_private.h"
-#include "core/records/request/request_run.h"
 
 /* ---- Enabling and disabling ---- */
 

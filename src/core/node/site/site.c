@@ -2,7 +2,6 @@
 /* site.c — the site's background jobs, and its part in a node's activation. */
 #include "base/clock.h"
 #include "base/failpoint.h"
-#include "base/log.h"
 #include "core/node/site/history.h"
 #include "core/node/site/site_private.h"
 #include "core/node/snapshot/snapshot.h"

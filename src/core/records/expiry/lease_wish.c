@@ -10,7 +10,6 @@
  * there, whose id then follows.
  */
 #include "base/json.h"
-#include "core/context/core.h"
 #include "core/records/expiry/expiry_order.h"
 #include "core/records/expiry/quarantine_record.h"
 #include "core/records/namespace/namespace.h"

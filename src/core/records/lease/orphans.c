@@ -12,7 +12,6 @@
 #include "base/log.h"
 #include "base/template_pattern.h"
 #include "core/records/lease/orphans_private.h"
-#include "core/records/mount/mount.h"
 #include "core/engine/request.h"
 
 #define DELETED_MAX 100

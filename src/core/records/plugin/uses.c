@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "base/json.h"
-#include "core/records/mount/mount.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/request/request_run.h"
 #include "storage/txn/txn.h"

@@ -2,7 +2,6 @@
 #include "core/records/policy/salvage_lock.h"
 
 #include "core/engine/request.h"
-#include "core/records/namespace/namespace.h"
 #include "core/records/token/token.h"
 #include "storage/salvage/losses.h"
 

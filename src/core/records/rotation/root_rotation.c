@@ -7,7 +7,6 @@
 #include "base/json.h"
 #include "base/log.h"
 #include "core/records/lease/lease.h"
-#include "core/records/mount/mount.h"
 #include "core/records/namespace/namespace.h"
 #include "core/engine/rotation.h"
 #include "core/engine/schedule.h"
