@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "base/json.h"
 #include "base/json_text.h"
+#include "base/str.h"
 #include "core/engine/request.h"
 #include "core/records/policy/policy_foreign.h"
 #include "core/records/policy/policy_simulate.h"
@@ -68,11 +69,8 @@ static void add_example(json_t *found, const char *policy, const char *path)
 /* In these engines OpenBao, like Coffer, checks policies with names in lower case. */
 static bool ignored_case(const struct import *import, const char *engine)
 {
-    static const char *const engines[] = {"approle", "cert", "kubernetes", "system", "userpass"};
-    for (size_t i = 0; i < sizeof engines / sizeof engines[0]; i++)
-        if (strcmp(engine, engines[i]) == 0)
-            return !import_is_vault_since(import, 1, 0);
-    return false;
+    static const char *const engines[] = {"approle", "cert", "kubernetes", "system", "userpass", NULL};
+    return str_is_one_of(engine, engines) && !import_is_vault_since(import, 1, 0);
 }
 
 static void note(const struct foreign_difference *difference, void *arg)

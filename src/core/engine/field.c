@@ -17,6 +17,7 @@
 #include "base/duration.h"
 #include "base/json.h"
 #include "base/json_text.h"
+#include "base/str.h"
 
 /* For people. */
 #define DURATION_FORMS "3600, \"90s\", \"15m\", \"1h30m\" or \"2d\""
@@ -52,12 +53,10 @@ json_t *field_to_bool(const json_t *value)
     if (json_is_null(value))
         return json_false();
     const char *text = json_string_value(value);
-    for (size_t i = 0; text != NULL && yes[i] != NULL; i++)
-        if (strcmp(text, yes[i]) == 0)
-            return json_true();
-    for (size_t i = 0; text != NULL && no[i] != NULL; i++)
-        if (strcmp(text, no[i]) == 0)
-            return json_false();
+    if (text != NULL && str_is_one_of(text, yes))
+        return json_true();
+    if (text != NULL && str_is_one_of(text, no))
+        return json_false();
     return NULL;
 }
 

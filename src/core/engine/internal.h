@@ -21,9 +21,7 @@ void reply_drop(struct request *req);
 /* Whether there is a body; without, the status is 204. */
 bool reply_has_body(const struct request *req);
 
-/* ERR_UNAVAILABLE, said: the request's mount has left, and what is written to it would stay behind. */
-int mount_check_stays(struct request *req) MUST_CHECK;
-/* The record that says so. Owned by the arena. */
+/* The record that marks a mount as moved to another namespace. Owned by the arena. */
 const char *mount_left_path(struct request *req, const char *uuid);
 
 static inline bool has_flag(const struct request *req, unsigned flag)

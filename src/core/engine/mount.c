@@ -88,7 +88,7 @@ const char *mount_left_path(struct request *req, const char *uuid)
     return arena_join(&req->arena, "core/mount-left/", uuid, NULL);
 }
 
-int mount_check_stays(struct request *req)
+static int mount_check_stays(struct request *req)
 {
     static const unsigned char none[BARRIER_TAG_SIZE];
     unsigned char tag[BARRIER_TAG_SIZE];

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/cidr.h"
+#include "base/str.h"
 #include "core/engine/field.h"
 #include "secrets/ssh/ssh_private.h"
 
@@ -48,14 +49,13 @@ static int check_key_lengths(struct request *req, json_t *role)
 
 static int check_algorithm(struct request *req, json_t *role)
 {
-    static const char *const names[] = {"default", "rsa-sha2-256", "rsa-sha2-512", "ssh-rsa"};
+    static const char *const names[] = {"default", "rsa-sha2-256", "rsa-sha2-512", "ssh-rsa", NULL};
     const char *given = json_str(role, "algorithm_signer", "");
     if (given[0] == '\0')
         json_object_set_new(role, "algorithm_signer", json_string("default"));
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
-        if (given[0] == '\0' || strcmp(given, names[i]) == 0)
-            return OK;
-    return fail(req, ERR_INVALID, "unknown algorithm signer \"%.64s\"", given);
+    else if (!str_is_one_of(given, names))
+        return fail(req, ERR_INVALID, "unknown algorithm signer \"%.64s\"", given);
+    return OK;
 }
 
 /* ---- What works only once something else is changed, or if requests say otherwise ---- */

@@ -20,12 +20,6 @@
 #define WISHES_AT_ONCE 256
 #define WIPED_AT_ONCE  100
 
-static int put(struct request *req, const char *path, json_t *value)
-{
-    request_own(req, value);
-    return txn_put(req->txn, path, value);
-}
-
 static const char *abroad_dir(struct request *req, const char *token_hash)
 {
     return arena_join(&req->arena, namespace_common_of(req, token_hash), "lease/abroad/", token_hash, "/", NULL);
@@ -38,13 +32,14 @@ static int wish(struct request *req, const char *realm, const char *kind, const 
     json_t *record = json_pack("{s:s, s:s}", "token", token_hash, "in", namespace_id);
     quarantine_exempt(req, record);
     req->expiry_changed = true;
-    return put(req, arena_join(&req->arena, WISHED, realm, "/", kind, token_hash, namespace_id, NULL), record);
+    return txn_put_new(req->txn, arena_join(&req->arena, WISHED, realm, "/", kind, token_hash, namespace_id, NULL),
+                       record);
 }
 
 int lease_note_abroad(struct request *req, const char *token_hash, const char *lease_id)
 {
     const char *realm = namespace_realm(req, namespace_id_in(lease_id));
-    return put(req, arena_join(&req->arena, abroad_dir(req, token_hash), realm, NULL), json_object());
+    return txn_put_new(req->txn, arena_join(&req->arena, abroad_dir(req, token_hash), realm, NULL), json_object());
 }
 
 int lease_wish_ends_abroad(struct request *req, const char *token_hash)
