@@ -289,13 +289,14 @@ int64_t import_seconds(const json_t *record, const char *name)
     return json_is_string(value) && duration_parse_s(json_string_value(value), &seconds) == OK ? seconds : 0;
 }
 
-int64_t import_time_ns(const json_t *value)
+int64_t import_time_ns(const json_t *record, const char *name)
 {
+    const json_t *value = json_object_get(record, name);
     int64_t ns = json_is_string(value) ? clock_parse_rfc3339(json_string_value(value)) : 0;
     return ns > 0 ? ns : 0;
 }
 
 int64_t import_time_s(const json_t *record, const char *name)
 {
-    return (import_time_ns(json_object_get(record, name)) + NS_PER_S - 1) / NS_PER_S;
+    return (import_time_ns(record, name) + NS_PER_S - 1) / NS_PER_S;
 }

@@ -123,8 +123,8 @@ bool import_is_set(const json_t *value);
 /* Of Go: durations are in nanoseconds, or texts such as "1h0m0s". In seconds, rounded up; 0 when it is none. */
 int64_t import_seconds(const json_t *record, const char *name);
 /* RFC 3339; 0 for Go's zero time, and when it is none. */
-int64_t import_time_ns(const json_t *value);
-/* The same of a member, in whole seconds, never sooner than it was. */
+int64_t import_time_ns(const json_t *record, const char *name);
+/* The same in whole seconds, never sooner than it was. */
 int64_t import_time_s(const json_t *record, const char *name);
 
 #endif

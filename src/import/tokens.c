@@ -58,7 +58,7 @@ static void set_origin(struct import *import, const json_t *token, const json_t 
 static json_t *new_record(struct import *import, const json_t *token, const json_t *lease, const char *parent)
 {
     const json_t *auth = json_map_at(lease, "auth");
-    int64_t renewed_s = import_time_ns(json_object_get(lease, "last_renewal_time")) / NS_PER_S;
+    int64_t renewed_s = import_time_ns(lease, "last_renewal_time") / NS_PER_S;
     const char *accessor = namespace_current_name(import_request(import), json_str(token, "accessor", ""));
     json_t *policies = json_list_sorted(json_list_at(token, "policies"));
     json_t *own =

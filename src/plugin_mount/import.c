@@ -56,7 +56,7 @@ static json_t *convert_lease(const json_t *lease)
 {
     json_t *secret = terms_and_internal(json_map_at(lease, "secret"));
     json_t *stored = secret_lease_data(json_str(lease, "path", ""), secret, json_map_at(lease, "data"),
-                                       import_time_ns(json_object_get(lease, "issue_time")) / NS_PER_S);
+                                       import_time_ns(lease, "issue_time") / NS_PER_S);
     json_decref(secret);
     return stored;
 }

@@ -25,15 +25,13 @@ static int import_secret(struct import *import, const char *name, json_t *value,
     }
     json_t *metadata = json_map_at(value, "metadata"), *blocks = json_list_at(value, "cidr_list"),
            *token_blocks = json_list_at(value, "token_cidr_list");
-    json_t *record = json_pack("{s:s, s:I, s:I, s:I, s:I, s:I, s:o, s:o, s:o}", "accessor",
-                               json_str(value, "secret_id_accessor", ""), "num_uses",
-                               json_int(value, "secret_id_num_uses", 0), "ttl", import_seconds(value, "secret_id_ttl"),
-                               "created", import_time_ns(json_object_get(value, "creation_time")), "updated",
-                               import_time_ns(json_object_get(value, "last_updated_time")), "expires",
-                               import_time_ns(json_object_get(value, "expiration_time")), "metadata",
-                               metadata != NULL ? json_incref(metadata) : json_object(), "cidr_list",
-                               blocks != NULL ? json_incref(blocks) : json_array(), "token_bound_cidrs",
-                               token_blocks != NULL ? json_incref(token_blocks) : json_array());
+    json_t *record = json_pack(
+        "{s:s, s:I, s:I, s:I, s:I, s:I, s:o, s:o, s:o}", "accessor", json_str(value, "secret_id_accessor", ""),
+        "num_uses", json_int(value, "secret_id_num_uses", 0), "ttl", import_seconds(value, "secret_id_ttl"), "created",
+        import_time_ns(value, "creation_time"), "updated", import_time_ns(value, "last_updated_time"), "expires",
+        import_time_ns(value, "expiration_time"), "metadata", metadata != NULL ? json_incref(metadata) : json_object(),
+        "cidr_list", blocks != NULL ? json_incref(blocks) : json_array(), "token_bound_cidrs",
+        token_blocks != NULL ? json_incref(token_blocks) : json_array());
     import_check_members(import, "secret-id", value,
                          "secret_id_accessor secret_id_num_uses secret_id_ttl creation_time last_updated_time "
                          "expiration_time metadata cidr_list token_cidr_list");

@@ -109,7 +109,7 @@ static int import_static_role(struct import *import, const char *name, json_t *v
                          "username password last_vault_rotation next_vault_rotation rotation_period "
                          "rotation_schedule schedule rotation_window revoke_user_on_delete private_key");
     json_t *role = role_params(value);
-    int64_t rotated_s = import_time_ns(json_object_get(account, "last_vault_rotation")) / 1000000000;
+    int64_t rotated_s = import_time_ns(account, "last_vault_rotation") / 1000000000;
     if (key_pair_is_wanted(role))
         take_private_key(account);
     import_params(account, params);

@@ -36,7 +36,7 @@ static int put(struct import *import, const char *dir, const char *name, json_t 
 static int add_known(struct import *import, const json_t *ring_item, int64_t for_s, json_t *known)
 {
     struct request *req = import_request(import);
-    int64_t expires_s = import_time_ns(json_object_get(ring_item, "expire_at")) / 1000000000;
+    int64_t expires_s = import_time_ns(ring_item, "expire_at") / 1000000000;
     json_t *jwk, *key;
     import_check_members(import, "oidc/key", ring_item, "key_id expire_at");
     int rc = import_get_json(

@@ -331,7 +331,7 @@ static int import_binding(struct import *import, const char *id, json_t *value, 
     base64url_encode(key.data, key.len, text);
     buf_close(&key);
     json_t *binding = json_pack("{s:s, s:s, s:I}", "key", text, "directory", json_str(value, "acme-directory", ""),
-                                "created_s", import_time_ns(json_object_get(value, "created-on")) / 1000000000);
+                                "created_s", import_time_ns(value, "created-on") / 1000000000);
     secret_wipe(text, sizeof text);
     import_count(import, "ACME account bindings");
     return import_put(import, import_path(import, "acme/bindings/", id), binding);
