@@ -105,7 +105,7 @@ json_t *import_own_policies(const json_t *token)
     size_t i;
     json_array_foreach(json_list_at(token, "policies"), i, policy)
     {
-        if (strcmp(json_string_value(policy), "default") != 0)
+        if (json_is_string(policy) && strcmp(json_string_value(policy), "default") != 0)
             json_array_append(own, policy);
     }
     return own;

@@ -228,7 +228,7 @@ static int read_version(struct cli *cli, const char *path, int64_t version, json
 
 static int kv_rollback(struct cli *cli)
 {
-    int64_t version = option_number(cli, "version", 0), current;
+    int64_t version = option_number(cli, "version", 0), current = 0;
     json_t *data = NULL, *secret;
     struct kv_place place;
     const char *path;

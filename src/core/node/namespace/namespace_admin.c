@@ -330,7 +330,7 @@ int namespace_lock(struct request *req, const char *path, const char **ret_key)
 
 static int check_key(struct request *req, const json_t *record, const char *key)
 {
-    char mac[65];
+    char mac[65] = "";
     const char *stored = json_str(record, "unlock_key", NULL);
     int rc = mac_of(req, key, mac);
     bool fits =
@@ -366,9 +366,9 @@ int namespace_take_over(struct request *req, const json_t *row)
     json_t *record =
         json_pack("{s:O, s:O, s:O, s:O, s:O*}", "id", json_object_get(row, "id"), "uuid", json_object_get(row, "uuid"),
                   "path", json_object_get(row, "path"), "parent", json_object_get(row, "parent"), "metadata", metadata);
+    request_own(req, record);
     if (record == NULL || namespace_id_in(arena_join(&req->arena, "x.", json_str(row, "id", ""), NULL))[0] == '\0')
         return fail(req, ERR_INVALID, "its record has an unknown format");
-    request_own(req, record);
     int rc = note_below(req, json_str(row, "id", ""));
     return rc == OK ? store_lock(req, record, key[0] != '\0' ? key : NULL) : rc;
 }
