@@ -31,7 +31,7 @@
         {"private_key", FIELD_STRING, "Private key of tls_certificate, in PEM."},                                      \
         {"disable_escaping", FIELD_BOOL,                                                                               \
          "Insert username and password into connection_url unescaped, because they are escaped already "               \
-         "(PostgreSQL). That keeps passwords out of its log."},                                                        \
+         "(PostgreSQL)."},                                                                                             \
         {"password_authentication", FIELD_STRING,                                                                      \
          "password (default), or scram-sha-256 to send the database a hash instead of each new password "              \
          "(PostgreSQL). That keeps passwords out of its log."},                                                        \
