@@ -249,6 +249,18 @@ def test_a_role_says_what_its_directory_gives(server, root, pki):
     assert certificate.not_valid_after_utc - certificate.not_valid_before_utc < datetime.timedelta(hours=2)
 
 
+@pytest.mark.parametrize("prefix", ["roles/acme", "roles/web-acme", "issuer/acme", "issuer/acme/roles/acme"])
+def test_a_role_or_issuer_whose_name_ends_in_acme_issues_certificates(server, root, pki, prefix):
+    root.request("PATCH", f"{pki.name}/issuer/default", {"issuer_name": "acme"}, headers={"Content-Type": "application/merge-patch+json"}).ok()
+    for role in ("acme", "web-acme"):
+        root.write(f"{pki.name}/roles/{role}", allow_any_name=True, key_type="any", ttl="1h").ok()
+    account = Account(pki.directory.replace("/acme/", f"/{prefix}/acme/"), server.authority.ca_file)
+    assert account.known["newOrder"].endswith(f"/{prefix}/acme/new-order")
+    account.register()
+    done = account.post(proved(account, "www.example.test")["finalize"], {"csr": csr_for("www.example.test")}).json()
+    assert done["status"] == "valid"
+
+
 def test_the_mount_says_how_long_certificates_are_good_at_most(root, pki, account):
     root.write(f"{pki.name}/config/acme", max_ttl="2h").ok(200)
     assert root.read(f"{pki.name}/config/acme").ok(200).data["max_ttl"] == 7200

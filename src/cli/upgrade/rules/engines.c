@@ -73,6 +73,11 @@ const struct upgrade_rule upgrade_engine_rules[] = {
                "`VAULT_DISABLE_PUBLIC_ACME` or `BAO_DISABLE_PUBLIC_ACME` in the server's environment, it refuses "
                "accounts without an external account binding.",
      .advice = "To admit such accounts, unset the variable."},
+    {.id = "pki-acme-directory",
+     .from = UP_TO_A40FF679,
+     .change = "The ACME directory of a role or issuer whose name ends in `acme` lists working URLs. They used to lead "
+               "nowhere, so that no client could order from it.",
+     .advice = "Create its external account bindings again. To keep a role closed, leave it out of `allowed_roles`."},
     {.id = "pki-malformed",
      .from = UP_TO_A63F8F64,
      .change = "`pki` refuses to sign a URI, name constraint, subject, key or extension that Go or Python cannot "

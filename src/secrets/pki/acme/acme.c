@@ -196,11 +196,13 @@ int pki_config_acme_write(struct request *req)
 
 /* ---- Bindings: who may make an account (RFC 8555, 7.3.4) ---- */
 
-/* "roles/r/acme/new-eab" → "roles/r/acme/" */
+/* "roles/r/acme/new-eab" → "roles/r/acme/". Counts the route's segments, since a role may be named "acme" too. */
 static const char *directory_of(struct request *req)
 {
-    const char *end = strstr(req->mount_relative, "acme/");
-    return arena_strndup(&req->arena, req->mount_relative, (size_t)(end - req->mount_relative) + 5);
+    const char *end = req->mount_relative;
+    for (const char *slash = strchr(req->route->path, '/'); slash != NULL; slash = strchr(slash + 1, '/'))
+        end = strchr(end, '/') + 1;
+    return arena_strndup(&req->arena, req->mount_relative, (size_t)(end - req->mount_relative));
 }
 
 static json_t *describe_binding(struct request *req, const json_t *binding)
