@@ -18,7 +18,6 @@ endif()
 
 add_compile_options(-Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wvla $<$<C_COMPILER_ID:GNU>:-Wno-format-truncation>
                     -fno-omit-frame-pointer)
-add_compile_options(-Wno-missing-field-initializers) # the rows of tables leave out optional members
 include(hardening)
 include(CheckPIESupported)
 check_pie_supported() # without it, CMake does not link with -pie

@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
+add_compile_options(-Wno-missing-field-initializers) # most routes leave out `records`
 coffer_layer(coffer_sys SOURCES routes.c lifecycle.c step_down.c health.c mounts.c policies.c leases.c audit.c audit_headers.c raft.c autopilot.c
     access_explain.c access_review.c
     metrics.c snapshot.c import.c

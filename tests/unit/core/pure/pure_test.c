@@ -24,9 +24,9 @@ static int nothing(struct request *req)
 }
 
 static const struct route routes[] = {
-    {"roles/", OP_LIST, nothing, 0, NULL, NULL, NULL},        {"roles/:name", OP_READ, nothing, 0, NULL, NULL, NULL},
-    {"roles/:name", OP_UPDATE, nothing, 0, NULL, NULL, NULL}, {"roles/:name/id", OP_READ, nothing, 0, NULL, NULL, NULL},
-    {"data/*path", OP_READ, nothing, 0, NULL, NULL, NULL},    {0},
+    {"roles/", OP_LIST, .handler = nothing},        {"roles/:name", OP_READ, .handler = nothing},
+    {"roles/:name", OP_UPDATE, .handler = nothing}, {"roles/:name/id", OP_READ, .handler = nothing},
+    {"data/*path", OP_READ, .handler = nothing},    {0},
 };
 
 static int match(const char *path, enum operation operation, const char *name, const char *value)
@@ -85,7 +85,7 @@ static const struct field fields[] = {
 /* What the one field becomes, as JSON text in ret, or the error. */
 static int convert(const char *name, const char *json, char *ret, size_t size)
 {
-    static const struct route route = {"x", OP_UPDATE, nothing, 0, NULL, fields, NULL};
+    static const struct route route = {"x", OP_UPDATE, nothing, .fields = fields};
     struct request req = {.route = &route, .data = json_object(), .captures = json_object()};
     json_t *value = NULL;
     assert_int_equal(json_parse(json, strlen(json), &value, NULL), OK);
