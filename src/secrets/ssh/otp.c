@@ -167,7 +167,7 @@ int ssh_otp_verify(struct request *req)
 int ssh_roles_for_address(struct request *req)
 {
     const char *given = field_str(req, "ip", ""), *address = address_of(req, given);
-    json_t *names, *name, *any, *role;
+    json_t *names, *name, *any = NULL, *role;
     size_t i;
     if (given[0] == '\0')
         return fail(req, ERR_INVALID, "Missing ip");
