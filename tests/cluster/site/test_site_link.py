@@ -3,10 +3,12 @@
 import base64
 import re
 from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
 
 from lib import settings
+from lib.certs import Authority
 from lib.process import wait_for
 from lib.sites import DR, GIVEN_ADDRESS_ONLY, Site
 from lib.wire import Wire
@@ -31,8 +33,10 @@ def east(nodes, wire: Wire) -> Site:
 
 
 @pytest.fixture
-def west(nodes) -> Site:
-    return Site(nodes.cluster(1, env=GIVEN_ADDRESS_ONLY).ready(), "canary-west")
+def west(nodes, tmp_path: Path) -> Site:
+    """Its default CA is an unrelated one: under ThreadSanitizer, parsing the system's bundle can outlast the link's timeout."""
+    env = GIVEN_ADDRESS_ONLY | {"SSL_CERT_FILE": str(Authority(tmp_path).ca_file)}
+    return Site(nodes.cluster(1, env=env).ready(), "canary-west")
 
 
 @pytest.fixture
