@@ -17,7 +17,7 @@ from lib.databases import PostgreSQL
 from lib.holds import Hold, holdable
 from lib.production import ADMIN_POLICY
 
-pytestmark = [pytest.mark.coffer_only, pytest.mark.elections]
+pytestmark = pytest.mark.coffer_only
 
 COUNTED = {"Prefer": "return=representation"}
 
