@@ -23,7 +23,6 @@ pytestmark = [pytest.mark.coffer_only, pytest.mark.needs_root]
 
 METHODS = {"post": "POST", "patch": "PATCH", "get": "GET", "delete": "DELETE"}
 ADDRESS = re.compile(r"(^|_)(url|uri|endpoint|host)s?$")
-SLOWEST_ROUTE_S = 180  # transit/wrapping_key generates an RSA-4096 key at a low priority, in a random time
 PLAIN = "x"  # the name of whatever the walk creates, so that one route finds what another has made
 STATE = ["sys/mounts", "sys/auth", "sys/policies/acl/default", "sys/policies/acl/shared", "sys/policies/acl?list=true",
          "auth/token/accessors?list=true", "identity/entity/name/canary", "identity/group/name/canary", "identity/entity/id?list=true",
@@ -130,7 +129,7 @@ def test_no_route_gives_a_tenant_anything_of_others_or_changes_anything_outside(
     for route in routes:
         method = "LIST" if route[0] == "GET" and route[1].endswith("/") else route[0]
         for path, body in calls(route, foreign, recorder, own_lease):
-            answer = tenant.request(method, f"/v1{path}", body if method in ("POST", "PATCH") else None, timeout=SLOWEST_ROUTE_S,
+            answer = tenant.request(method, f"/v1{path}", body if method in ("POST", "PATCH") else None,
                                     headers={"Content-Type": "application/merge-patch+json"} if method == "PATCH" else None)
             leaks += [answer] * (b"canary" in answer.raw.lower())
             if path.endswith("api-lock/lock"):
