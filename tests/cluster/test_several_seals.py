@@ -227,6 +227,7 @@ def test_the_recovery_keys_unseal_only_between_turning_the_option_on_and_off(nod
     kms = seals.stanzas("kms")
     node = with_secret(nodes, kms)
     for config, opens in ((None, False), (BY_RECOVERY_KEYS + kms, True), (kms, False)):
+        node.stop()  # a sealed node would unseal when its seal returns, and renew the key before the restart
         seals.keep_only("kms")
         if config:
             reconfigure(node, config)

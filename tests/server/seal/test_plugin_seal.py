@@ -66,8 +66,11 @@ def test_the_unseal_key_moves_to_a_new_key_and_the_old_one_opens_nothing(nodes: 
 def test_a_cluster_migrates_from_shares_to_a_plugin_and_on_to_a_built_in_seal(nodes: Any, seal: PluginSeal,
                                                                               tmp_path: pathlib.Path) -> None:
     def migrate(config: str) -> None:
+        key = seal.file()
+        hidden = key.rename(tmp_path / "hidden")  # with the key, a migration between automatic seals ends at once
         restart_with(node, config)
         assert node.status()["migration"] is True
+        hidden.rename(key)
         node.api("PUT", "sys/unseal", key=node.keys.shares[0], migrate=True).ok(200)
         wait_for("the seal is changed", lambda: node.status()["migration"] is False)
     node: Node = nodes.node()
