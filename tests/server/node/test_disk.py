@@ -587,12 +587,18 @@ def test_while_the_only_members_log_hangs_it_serves_reads_and_tells_a_writer_tha
     wait_for("it has taken effect", lambda: node.root.read("kv/late").status == 200)
 
 
-def test_a_log_that_has_lost_what_was_applied_is_refused(nodes):
+def test_a_log_that_has_lost_what_was_applied_is_refused(nodes, tmp_path):
     """As after a disk that says too early that it has written; here the server itself does."""
-    node = nodes.node(env={"COFFER_FAILPOINTS": "bug.ack_before_durable=error,raft.before_append=sleep:200"})
+    log_gate, state_gate = tmp_path / "log-gate", tmp_path / "state-gate"
+    slow = "raft.before_append=sleep:200"  # moves appends off the event loop, which a gate must not block
+    gates = f"raft.after_append=hold:{log_gate},store.before_commit=hold:{state_gate}"
+    node = nodes.node(env={"COFFER_FAILPOINTS": f"bug.ack_before_durable=error,{slow},{gates}"})
     node.start()
     node.ready()
+    log_gate.touch()
+    state_gate.touch()
     node.root.write("sys/mounts/kv", type="kv").ok(204)
+    wait_for("the log is no longer written", lambda: log_gate.stat().st_size == 1)
     for number in range(20):
         node.root.write(f"kv/{number}", x="1").ok(204)
     node.kill()
