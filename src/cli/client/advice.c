@@ -43,8 +43,8 @@ static bool has_bare_denial(struct cli *cli)
 static bool waits_to_join(struct cli *cli)
 {
     json_t *status = NULL;
-    return api_call(cli, "GET", "sys/seal-status", NULL, NULL, &status) == OK &&
-           !json_flag(status, "initialized", true) && *json_str(status, "joining", "");
+    return api_probe(cli, "sys/seal-status", &status) == OK && !json_flag(status, "initialized", true) &&
+           *json_str(status, "joining", "");
 }
 
 static bool generates_root(struct cli *cli)
@@ -75,14 +75,8 @@ static bool lacks_token_at_secondary(struct cli *cli)
     bool is_operators = strncmp(cli->command->name, "operator ", strlen("operator ")) == 0 ||
                         strstr(buf_str(&cli->failure), "/sys/replication/") != NULL;
     json_t *status = NULL;
-    if (!is_operators || !has_bare_denial(cli))
-        return false;
-    struct buf denial = cli->body; /* later rows look at it */
-    cli->body = (struct buf)BUF_INIT;
-    int rc = api_call(cli, "GET", "sys/seal-status", NULL, NULL, &status);
-    buf_close(&cli->body);
-    cli->body = denial;
-    return rc == OK && strcmp(json_str(status, "replication_dr_mode", ""), "secondary") == 0;
+    return is_operators && has_bare_denial(cli) && api_probe(cli, "sys/seal-status", &status) == OK &&
+           strcmp(json_str(status, "replication_dr_mode", ""), "secondary") == 0;
 }
 
 const char *advice_for_missing_seal(struct cli *cli, const json_t *status)
@@ -99,8 +93,7 @@ const char *advice_for_missing_seal(struct cli *cli, const json_t *status)
 const char *advice_ask_missing_seal(struct cli *cli)
 {
     json_t *status = NULL;
-    return api_call(cli, "GET", "sys/seal-status", NULL, NULL, &status) == OK ? advice_for_missing_seal(cli, status)
-                                                                              : NULL;
+    return api_probe(cli, "sys/seal-status", &status) == OK ? advice_for_missing_seal(cli, status) : NULL;
 }
 
 /* The first that fits. */
@@ -211,15 +204,13 @@ static const char *name_variables(struct cli *cli, const char *advice)
 
 const char *advice_for(struct cli *cli)
 {
-    const char *failure = cli_printf(cli, "%s", buf_str(&cli->failure)), *advice = advice_for_denial(cli);
-    long status = cli->status; /* both are others when a row has asked the server */
+    const char *failure = buf_str(&cli->failure), *advice = advice_for_denial(cli);
     for (size_t i = 0; advice == NULL && i < sizeof table / sizeof *table; i++) {
-        if (table[i].status == status && strstr(failure, table[i].words) != NULL &&
+        if (table[i].status == cli->status && strstr(failure, table[i].words) != NULL &&
             (table[i].applies == NULL || table[i].applies(cli)))
             advice = name_variables(cli, table[i].advice);
     }
     if (advice == NULL && strstr(failure, "seal migration is pending") != NULL)
         advice = advice_ask_missing_seal(cli);
-    cli->status = status;
     return advice;
 }

@@ -374,6 +374,27 @@ int api_preflight(struct cli *cli, const char *path, json_t **ret_reply)
     return api_preflight_query(cli, path, NULL, ret_reply);
 }
 
+int api_probe(struct cli *cli, const char *path, json_t **ret_reply)
+{
+    const struct cli last = *cli;
+    const struct http_settings settings = http_settings(cli);
+    cli->options = json_copy(last.options);
+    cli->http = http_new(&settings); /* the other one holds the headers of the last response */
+    cli->body = cli->failure = (struct buf)BUF_INIT;
+    api_set_token(cli, "");
+    int rc = api_call(cli, "GET", path, NULL, NULL, ret_reply);
+    json_decref(cli->options);
+    http_free(cli->http);
+    buf_close(&cli->body);
+    buf_close(&cli->failure);
+    cli->options = last.options;
+    cli->http = last.http;
+    cli->body = last.body;
+    cli->failure = last.failure;
+    cli->status = last.status;
+    return rc;
+}
+
 /* Versions and other fields overlap with those of Vault and OpenBao. An unhealthy node has this one, too. */
 bool api_is_coffer(struct cli *cli)
 {

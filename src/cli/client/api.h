@@ -32,6 +32,8 @@ int api_post(struct cli *cli, const char *path, json_t *body, json_t **ret_secre
 /* A GET that prepares the command's own request. It is really sent, and never wrapped, whatever the options say. */
 int api_preflight(struct cli *cli, const char *path, json_t **ret_reply) MUST_CHECK;
 int api_preflight_query(struct cli *cli, const char *path, json_t *query, json_t **ret_reply) MUST_CHECK;
+/* A GET without the token. The outcome of the last call is preserved, for cli_fail(). */
+int api_probe(struct cli *cli, const char *path, json_t **ret_reply) MUST_CHECK;
 
 /*
  * Marks the following calls as ones that the user did not ask for. On routes with ROUTE_OPTIONAL, Coffer then spends no

@@ -17,7 +17,7 @@
 static bool is_open(struct cli *cli)
 {
     json_t *status = NULL;
-    return api_call(cli, "GET", "sys/generate-root/attempt", NULL, NULL, &status) == OK;
+    return api_probe(cli, "sys/generate-root/attempt", &status) == OK;
 }
 
 /*
@@ -37,9 +37,8 @@ static int ask(struct cli *cli, const char *method, const char *part, json_t *bo
     do
         rc = api_call(cli, method, cli_printf(cli, "%s/%s", *base, part), NULL, json_incref(body), ret_reply);
     while (rc && cli->status == 404 && *++base != NULL);
-    if (rc && cli->status == 403 && base == usual) /* if it is closed, the first refusal is the one to report */
-        rc = api_call(cli, method, cli_printf(cli, "%s/%s", usual[is_open(cli)], part), NULL, json_incref(body),
-                      ret_reply);
+    if (rc && cli->status == 403 && base == usual && is_open(cli))
+        rc = api_call(cli, method, cli_printf(cli, "%s/%s", usual[1], part), NULL, json_incref(body), ret_reply);
     json_decref(body);
     if (!rc && json_map_at(*ret_reply, "data") != NULL)
         *ret_reply = json_map_at(*ret_reply, "data");

@@ -182,6 +182,13 @@ def test_the_progress_of_a_revocation_costs_no_use(server: Node) -> None:
     assert uses_left(server.root, token) == 4
 
 
+def test_a_refused_generate_root_takes_one_use_and_is_explained(server: Node) -> None:
+    token = token_with_policy(server.root, "weak", 'path "x" { capabilities = ["read"] }', num_uses=5)
+    refusal = server.cli("operator", "generate-root", "-init", token=token).stderr
+    assert "/sys/generate-root-token/attempt" in refusal and "-output-policy" in refusal
+    assert uses_left(server.root, token) == 4
+
+
 def test_mistakes_are_caught_with_a_token_of_one_use(shared_production: Production) -> None:
     admin, standby = shared_production.admin, shared_production.cluster.standbys()[0]
     admin.write("sys/mounts/guarded", type="kv").ok()
