@@ -60,8 +60,9 @@ def make_network(folder: pathlib.Path) -> None:
     run("ip", "address", "add", HOST, "dev", "cluster")
     run("ip", "route", "add", "default", "dev", "cluster")  # kube-proxy's rules see only packets that have a route
     pathlib.Path("/proc/sys/net/ipv4/ip_forward").write_text("1")
-    # Or for two minutes, a connection that happens to reuse the port of an unanswered one goes to the same dead pod.
-    pathlib.Path("/proc/sys/net/netfilter/nf_conntrack_tcp_timeout_syn_sent").write_text("3")
+    # Or for up to five minutes, a connection that happens to reuse the port of an unanswered one goes to the same dead pod.
+    for state in "syn_sent", "unacknowledged", "max_retrans":
+        pathlib.Path(f"/proc/sys/net/netfilter/nf_conntrack_tcp_timeout_{state}").write_text("3")
 
 
 def make_images(folder: pathlib.Path) -> dict[str, pathlib.Path]:
