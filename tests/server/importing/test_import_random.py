@@ -29,14 +29,16 @@ def deliberate_difference(tenant: Tenant, request: Request, after: Grant) -> str
 
 
 def disable_the_locked_out(bao: Node, coffer: Node, tenants: list[Tenant]) -> list[str]:
-    """The import must name each policy whose template locks somebody out. Follows its advice, and returns those names."""
+    """The import must name each policy whose template locks somebody out. Follows its advice, and returns what to accept."""
     names = sorted(f"{tenant.path}sys/policies/acl/{name}#templates" for tenant in tenants for name in tenant.policies_that_lock_out())
-    assert lost_restrictions(bao, coffer, save(bao)) == names
+    lost = lost_restrictions(bao, coffer, save(bao))
+    # A rule such as "+/+/b/" also matches sys/mounts/b/, which no request of this test asks for.
+    assert [name for name in lost if not name.endswith("#slash")] == names
     for tenant in tenants:
         for holder in tenant.holders:
             if tenant.has_forbidden_value(holder) and set(holder.policies) & set(tenant.policies_that_lock_out()):
                 tenant.admin.write(f"identity/entity/name/{holder.values[NAME]}", disabled=True).ok()
-    return names
+    return lost
 
 
 def stop_at_control_groups(bao: Node, coffer: Node, tenants: list[Tenant]) -> None:
@@ -46,7 +48,7 @@ def stop_at_control_groups(bao: Node, coffer: Node, tenants: list[Tenant]) -> No
     refused = run_import(coffer, bao, file)
     assert refused.returncode == 2 and "nothing was imported" in refused.stderr, refused.stdout + refused.stderr
     assert "kv/" not in coffer.root.read("sys/mounts").ok(200).data
-    assert [name for name in lost_restrictions(bao, coffer, file) if not name.endswith("#templates")] == names
+    assert [name for name in lost_restrictions(bao, coffer, file) if not name.endswith(("#templates", "#slash"))] == names
     for tenant, name in controlled:
         tenant.write_policy(name)
 
