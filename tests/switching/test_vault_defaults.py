@@ -183,7 +183,7 @@ def test_nothing_is_reported_as_lost(move: Move) -> None:
 
 
 def test_the_report_warns_that_the_tokens_of_pods_may_end_with_their_leases(move: Move) -> None:
-    assert {row["path"] for row in move.report["warnings"]} == {"auth/kubernetes/", "database/"}  # the latter advise on statements
+    assert {row["path"] for row in move.report["warnings"]} == {"auth/kubernetes/"}
     assert [row["count"] for row in move.report["warnings"] if "their leases, such as database users" in row["reason"]] == [1]
 
 
