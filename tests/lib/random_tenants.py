@@ -125,8 +125,12 @@ class Tenant:
     def has_forbidden_value(self, holder: Holder) -> bool:
         return holder.values.get(TEAM) in self.forbidden_teams
 
+    def is_locked_out(self, holder: Holder) -> bool:
+        """Out of OpenBao, which also fills the templates of expired rules."""
+        return self.has_forbidden_value(holder) and any(TEAM in rule.path for rule in self.rules_of(holder))
+
     def policies_that_lock_out(self) -> list[str]:
-        """Those that lock some entity out of OpenBao if its token has them."""
+        """Those that lock some entity out of OpenBao if its token has them. The import does not look at expired rules."""
         if not any(map(self.has_forbidden_value, self.holders)):
             return []
         return [name for name, rules in self.policies.items() if any(TEAM in rule.path and rule.constraint != EXPIRED for rule in rules)]

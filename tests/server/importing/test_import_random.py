@@ -35,9 +35,8 @@ def disable_the_locked_out(bao: Node, coffer: Node, tenants: list[Tenant]) -> li
     # A rule such as "+/+/b/" also matches sys/mounts/b/, which no request of this test asks for.
     assert [name for name in lost if not name.endswith("#slash")] == names
     for tenant in tenants:
-        for holder in tenant.holders:
-            if tenant.has_forbidden_value(holder) and set(holder.policies) & set(tenant.policies_that_lock_out()):
-                tenant.admin.write(f"identity/entity/name/{holder.values[NAME]}", disabled=True).ok()
+        for holder in filter(tenant.is_locked_out, tenant.holders):
+            tenant.admin.write(f"identity/entity/name/{holder.values[NAME]}", disabled=True).ok()
     return lost
 
 
