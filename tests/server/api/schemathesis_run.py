@@ -31,7 +31,8 @@ CHECKS = "no_fault_of_the_server,no_answer_without_headers"
 # Those do what they say: they take the node out of service, write files wherever they are told, take our token away, or tell the log
 # without end.
 LEFT_OUT = ("/sys/monitor", "/sys/seal", "/sys/step-down", "/sys/audit/{path}", "/sys/quotas/rate-limit/{name}", "/auth/token/revoke-self",
-            "/sys/storage/raft/snapshot-auto/config/{name}", "/sys/storage/raft/remove-peer", "/sys/loggers", "/sys/loggers/{name}")
+            "/sys/storage/raft/snapshot-auto/config/{name}", "/sys/storage/raft/remove-peer", "/sys/loggers", "/sys/loggers/{name}",
+            "/sys/replication/dr/primary/demote")
 ANON_GROWTH_MAX_KB = 48 << 10
 FILES_GROWTH_MAX = 24
 WARM_UP = 0.25  # of the time: caches and pools are filled then
@@ -122,8 +123,9 @@ def run_way(program, way, folder, options):
         tell_meant(node)
         if code != 0:
             problems.append(f"schemathesis ended with {code}")
-        if node.root.read("sys/mounts").status != 200:
-            problems.append("it does not answer any more")
+        answer = node.root.read("sys/mounts")
+        if answer.status != 200:
+            problems.append(f"it does not answer any more: {answer.status} {answer.json}")
     finally:
         node.stop()  # raises when it crashed
     return [f"{way}: {problem}" for problem in problems]
