@@ -208,11 +208,13 @@ def test_sigterm_hands_leadership_over_before_it_ends(cluster, measuring):
         assert watch.seconds() < 10
 
 
+@pytest.mark.measure
+@pytest.mark.elections
 @pytest.mark.coffer_only
-def test_failing_over_takes_about_a_second(cluster, measuring):
+def test_failing_over_takes_about_a_second(cluster):
     cluster.root.write("sys/mounts/kv", type="kv").ok(204)
     took = []
-    for number in range(6 if measuring else 1):
+    for number in range(6):
         cluster.wait_level()
         clients = {node.name: node.client(cluster.root_token, timeout=2) for node in cluster.nodes}
         old = cluster.kill_leader()
@@ -223,8 +225,7 @@ def test_failing_over_takes_about_a_second(cluster, measuring):
         cluster.revive(old)
         cluster.wait_voters(3)
     print("seconds from kill -9 to the first write:", [f"{seconds:.2f}" for seconds in sorted(took)])
-    if measuring:
-        assert sorted(took)[len(took) // 2] < 1.5 and max(took) < 3
+    assert sorted(took)[len(took) // 2] < 1.5 and max(took) < 3
 
 
 def _writes(client, number):
