@@ -135,6 +135,11 @@ class Tenant:
             return []
         return [name for name, rules in self.policies.items() if any(TEAM in rule.path and rule.constraint != EXPIRED for rule in rules)]
 
+    def possible_slash_reports(self) -> set[str]:
+        """What the import may report: a rule such as "+/+/b/" also matches sys/mounts/b/, where Coffer ignores the slash."""
+        return {f"{self.path}sys/policies/acl/{name}#slash" for name, rules in self.policies.items()
+                if any(rule.path.startswith("+/") and rule.path.endswith("/") for rule in rules)}
+
     def has_deny_for(self, holder: Holder, path: str) -> bool:
         denies = [rule.path for rule in self.rules_of(holder) if rule.capabilities == ["deny"] and rule.constraint != EXPIRED]
         filled = [TEMPLATE.sub(lambda found: holder.values.get(found[0], found[0]), deny) for deny in denies]

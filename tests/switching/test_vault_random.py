@@ -57,7 +57,7 @@ def test_a_request_fares_as_on_vault_unless_the_import_has_named_the_cause(nodes
     before, rates_before = observe(vault, requests, [""])
     vault.kill()
     accepted = [f"-accept=sys/policies/acl/{name}#templates" for name in tenant.policies_that_lock_out()]
-    accepted += [f"-accept={name}" for name in lost_restrictions(vault, coffer, file) if name.endswith(("#list", "#slash"))]
+    accepted += [f"-accept={name}" for name in lost_restrictions(vault, coffer, file) if name.endswith("#list") or name in tenant.possible_slash_reports()]
     report = report_of(run_import(coffer, vault, file, "-format=json", *accepted))
     coffer.keys = vault.keys
     after, rates_after = observe(coffer, requests, [""])

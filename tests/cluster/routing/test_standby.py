@@ -208,24 +208,35 @@ def test_sigterm_hands_leadership_over_before_it_ends(cluster, measuring):
         assert watch.seconds() < 10
 
 
+def _fail_over(cluster, number):
+    """Returns the seconds from kill -9 of the leader to the first write."""
+    cluster.wait_level()
+    clients = {node.name: node.client(cluster.root_token, timeout=2) for node in cluster.nodes}
+    old = cluster.kill_leader()
+    watch = Watch()
+    survivors = [clients[node.name] for node in cluster.nodes if node is not old]
+    wait_for("a write goes through", lambda: any(_writes(client, number) for client in survivors), every=0.01)
+    seconds = watch.seconds()
+    cluster.revive(old)
+    cluster.wait_voters(3)
+    return seconds
+
+
+@pytest.mark.coffer_only
+def test_a_standby_takes_writes_after_the_leader_is_killed(cluster):
+    cluster.root.write("sys/mounts/kv", type="kv").ok(204)
+    _fail_over(cluster, 0)
+    assert cluster.root.read("kv/after-0").ok(200).data == {"x": "1"}
+
+
 @pytest.mark.measure
 @pytest.mark.elections
 @pytest.mark.coffer_only
 def test_failing_over_takes_about_a_second(cluster):
     cluster.root.write("sys/mounts/kv", type="kv").ok(204)
-    took = []
-    for number in range(6):
-        cluster.wait_level()
-        clients = {node.name: node.client(cluster.root_token, timeout=2) for node in cluster.nodes}
-        old = cluster.kill_leader()
-        watch = Watch()
-        survivors = [clients[node.name] for node in cluster.nodes if node is not old]
-        wait_for("a write goes through", lambda n=number, s=survivors: any(_writes(client, n) for client in s), every=0.01)
-        took.append(watch.seconds())
-        cluster.revive(old)
-        cluster.wait_voters(3)
-    print("seconds from kill -9 to the first write:", [f"{seconds:.2f}" for seconds in sorted(took)])
-    assert sorted(took)[len(took) // 2] < 1.5 and max(took) < 3
+    took = sorted(_fail_over(cluster, number) for number in range(6))
+    print("seconds from kill -9 to the first write:", [f"{seconds:.2f}" for seconds in took])
+    assert took[len(took) // 2] < 1.5 and max(took) < 3
 
 
 def _writes(client, number):

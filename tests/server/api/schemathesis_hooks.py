@@ -12,7 +12,8 @@ MEANT = [
     (r"/auth/cert/crls/", r"^cannot reach ", "there is no list at that address"),
     (r"/auth/userpass/login/", r"^missing password$", AS_OPENBAO),
     (r"/auth/approle/login$", r"^missing (role_id|secret_id)$", AS_OPENBAO),
-    (r"/pki/", r"unable to find PKI (issuer|key) for reference: |no default issuer currently configured$", AS_OPENBAO),
+    (r"/pki/", r"^(could not fetch the CA certificate \(was one set\?\): )?"
+               r"(unable to find PKI (issuer|key) for reference: |no default issuer currently configured$)", AS_OPENBAO),
     *((where, rf"^1 error occurred:\n\t\* {sentence}", AS_OPENBAO) for where, sentence in (
         (r"/auth/approle/", r"at least one constraint should be enabled on the role"),
         (r"/auth/approle/", r"failed to validate .*: invalid CIDR address: "),

@@ -32,8 +32,7 @@ def disable_the_locked_out(bao: Node, coffer: Node, tenants: list[Tenant]) -> li
     """The import must name each policy whose template locks somebody out. Follows its advice, and returns what to accept."""
     names = sorted(f"{tenant.path}sys/policies/acl/{name}#templates" for tenant in tenants for name in tenant.policies_that_lock_out())
     lost = lost_restrictions(bao, coffer, save(bao))
-    # A rule such as "+/+/b/" also matches sys/mounts/b/, which no request of this test asks for.
-    assert [name for name in lost if not name.endswith("#slash")] == names
+    assert [name for name in lost if not any(name in tenant.possible_slash_reports() for tenant in tenants)] == names
     for tenant in tenants:
         for holder in filter(tenant.is_locked_out, tenant.holders):
             tenant.admin.write(f"identity/entity/name/{holder.values[NAME]}", disabled=True).ok()
