@@ -18,7 +18,7 @@ TOP = pathlib.Path(__file__).resolve().parents[2]
 RELEASES = [line for line in (TOP / "tests/releases.txt").read_text().splitlines() if not line.startswith("#")]
 FIRST, NEWEST = RELEASES[0], RELEASES[-1]
 # The newest storage format that each release reads.
-FORMATS = {"58f3790": 1, "a75b8110": 4, "a63f8f64": 5, "a40ff679": 6, "0533ff59": 6, "30cebe31": 6}
+FORMATS = {"58f3790": 1, "a75b8110": 4, "a63f8f64": 5, "a40ff679": 6, "0533ff59": 6, "30cebe31": 6, "0c1b5559": 7}
 BEFORE_2_2 = "a63f8f64"  # the last with format 5, and with the former messages for forwarding and elections
 BEFORE_2_3 = "a40ff679"  # the last with the former rules for hand-overs and busy nodes
 # The releases for tests of mixed clusters. They include the first release, since its log and format differ most.

@@ -14,6 +14,7 @@ const struct upgrade_release upgrade_releases[] = {
     {"a40ff679", "2.2.0", FROM_A40FF679},
     {"0533ff59", "2.3.0", FROM_0533FF59},
     {"30cebe31", "2.4.0", FROM_30CEBE31},
+    {"0c1b5559", "2.5.0", FROM_0C1B5559},
     {0},
 };
 
