@@ -16,6 +16,7 @@
  *   5  log entries contain events (storage/txn/batch.h, core/records/event/event_record.h)
  *   6  settings, records and messages of version 2.2 that an older member would ignore or misread
  *   7  the same of version 2.5
+ *   8  the same of version 2.6
  */
 #ifndef COFFER_BASE_FORMAT_H
 #define COFFER_BASE_FORMAT_H
@@ -23,7 +24,7 @@
 #include <stdint.h>
 
 #define FORMAT_FIRST  1
-#define FORMAT_NEWEST 7
+#define FORMAT_NEWEST 8
 
 #define FORMAT_WITH_KEYS      2
 #define FORMAT_ANY_JSON       2
@@ -36,6 +37,7 @@
 #define FORMAT_EVENTS         5
 #define FORMAT_2_2            6
 #define FORMAT_2_5            7
+#define FORMAT_2_6            8
 
 /* FORMAT_NEWEST; a build with failpoints takes COFFER_TEST_FORMAT for it, to be the version after this one. */
 uint8_t format_newest(void);

@@ -117,7 +117,7 @@ def test_a_former_primary_of_the_last_release_follows_its_upgraded_successor_onc
     east.root.write("cubbyhole/a", x="1").ok()
     east.dr("primary/demote").ok(204)
     wait_for("it is promoted", lambda: west.dr("secondary/promote").status == 200)
-    wait_for("it writes format 7", lambda: west.root.write("sys/config/control-group", max_ttl="1h").status < 300)
+    wait_for("it writes a newer format", lambda: west.root.write("sys/config/control-group", max_ttl="1h").status < 300)
     east.use_token(west.token_for(east)).refused(400, "upgrade all nodes of this site")
     east.node.stop()
     east.node.binary = east.node.default_binary()

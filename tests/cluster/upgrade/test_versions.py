@@ -11,7 +11,7 @@ from lib.process import wait_for
 
 pytestmark = pytest.mark.coffer_only
 
-NEWEST = 7  # src/base/format.h
+NEWEST = 8  # src/base/format.h
 NEXT = {"COFFER_TEST_FORMAT": str(NEWEST + 1)}
 
 

@@ -49,9 +49,9 @@ const struct upgrade_rule upgrade_server_rules[] = {
                "`disable_automated_rotation`, `object_owner`, `source_identity` and `revoke_sessions`. That version "
                "ignored them with a warning.",
      .advice = "Leave them out until the last node is upgraded."},
-    {.id = "format-7",
-     .from = UP_TO_30CEBE31,
-     .change = "Once the last node is upgraded, the cluster writes format 7, which earlier releases cannot read. Until "
+    {.id = "format-8",
+     .from = UP_TO_0C1B5559,
+     .change = "Once the last node is upgraded, the cluster writes format 8, which earlier releases cannot read. Until "
                "then, fields that are harmful to ignore get 400.",
      .advice = "Save a snapshot before the upgrade: it is the only way back afterwards. Upgrade secondary sites first: "
                "an older site cannot follow an upgraded primary.",
