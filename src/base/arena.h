@@ -30,7 +30,7 @@ void arena_reserve(struct arena *arena, size_t size);
 size_t arena_size(const struct arena *arena);
 
 /* Zeroed, aligned for any type. */
-void *arena_alloc(struct arena *arena, size_t size);
+void *arena_alloc(struct arena *arena, size_t size) __attribute__((alloc_size(2)));
 void *arena_dup(struct arena *arena, const void *data, size_t size);
 char *arena_strdup(struct arena *arena, const char *text);
 /* Copies at most n bytes and terminates them. */
