@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/asan.h"
 #include "base/budget.h"
 #include "base/secret.h"
 
@@ -26,12 +27,9 @@ struct arena_chunk {
 
 #define SPARES_MAX 16 /* a thread */
 
-/* Without spares, AddressSanitizer sees what is used after its end. */
-#ifdef __SANITIZE_ADDRESS__
-#define KEEPS_SPARES false
-#else
-#define KEEPS_SPARES true
-#endif
+/* AddressSanitizer guards only heap blocks. So each allocation is then a chunk of exactly its size, and none is reused.
+ */
+#define IS_EXACT HAS_ASAN
 
 struct spares {
     int n;
@@ -66,7 +64,7 @@ static void keep_chunk(struct arena_chunk *chunk)
         if (spares == NULL || pthread_setspecific(spares_key, spares) != 0)
             abort();
     }
-    if (KEEPS_SPARES && chunk->size == CHUNK_SIZE && spares->n < SPARES_MAX)
+    if (!IS_EXACT && chunk->size == CHUNK_SIZE && spares->n < SPARES_MAX)
         spares->chunks[spares->n++] = chunk;
     else
         free(chunk);
@@ -114,13 +112,14 @@ static struct arena_chunk *chunk_new(struct arena *arena, size_t room)
 
 static size_t aligned(size_t size)
 {
-    size_t align = _Alignof(max_align_t);
+    size_t align = IS_EXACT ? 1 : _Alignof(max_align_t);
     return (size + align - 1) / align * align;
 }
 
 void arena_reserve(struct arena *arena, size_t size)
 {
-    chunk_new(arena, aligned(size));
+    if (!IS_EXACT)
+        chunk_new(arena, aligned(size));
 }
 
 void *arena_alloc(struct arena *arena, size_t size)
@@ -129,8 +128,8 @@ void *arena_alloc(struct arena *arena, size_t size)
         abort();
     size = aligned(size);
     struct arena_chunk *chunk = arena->chunks;
-    if (chunk == NULL || chunk->size - chunk->used < size)
-        chunk = chunk_new(arena, size > CHUNK_SIZE ? size : CHUNK_SIZE);
+    if (IS_EXACT || chunk == NULL || chunk->size - chunk->used < size)
+        chunk = chunk_new(arena, IS_EXACT || size > CHUNK_SIZE ? size : CHUNK_SIZE);
     void *memory = (char *)chunk->data + chunk->used;
     chunk->used += size;
     return memset(memory, 0, size);

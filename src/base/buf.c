@@ -2,11 +2,13 @@
 #include "base/buf.h"
 
 #include <endian.h>
+#include <malloc.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/asan.h"
 #include "base/budget.h"
 #include "base/secret.h"
 
@@ -44,15 +46,36 @@ static void move(struct buf *buf, size_t cap)
     buf->cap = cap;
 }
 
-void buf_grow(struct buf *buf, size_t more)
+static void grow(struct buf *buf, size_t need)
 {
-    if (more > SIZE_MAX / 4 || buf->len > SIZE_MAX / 4)
-        abort();
-    size_t need = buf->len + more;
     size_t cap = buf->cap == 0 ? 256 : buf->cap < LARGE ? buf->cap * 2 : buf->cap + buf->cap / 4;
     while (cap < need && cap < LARGE)
         cap *= 2;
     move(buf, cap < need ? need : cap);
+}
+
+/* For AddressSanitizer, the capacity is exactly what was reserved. The rest of the block is poisoned until it is
+ * needed. */
+static void grow_exactly(struct buf *buf, size_t need)
+{
+    if (malloc_usable_size(buf->data) < need) {
+        grow(buf, need);
+        ASAN_POISON_MEMORY_REGION(buf->data + need, buf->cap - need);
+    } else {
+        ASAN_UNPOISON_MEMORY_REGION(buf->data + buf->cap, need - buf->cap);
+    }
+    budget_charge((int64_t)need - (int64_t)buf->cap);
+    buf->cap = need;
+}
+
+void buf_grow(struct buf *buf, size_t more)
+{
+    if (more > SIZE_MAX / 4 || buf->len > SIZE_MAX / 4)
+        abort();
+    if (HAS_ASAN)
+        grow_exactly(buf, buf->len + more);
+    else
+        grow(buf, buf->len + more);
 }
 
 void buf_put(struct buf *buf, const void *data, size_t len)

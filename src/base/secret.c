@@ -13,6 +13,8 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "base/asan.h"
+
 #define UUID_BYTES 16
 
 static bool lock_memory = false;
@@ -41,7 +43,7 @@ bool secret_can_lock(size_t size)
 
 void *secret_alloc(size_t size)
 {
-    size_t page = page_size(), total = page + (size + page - 1) / page * page;
+    size_t page = page_size(), total = page + (size + (HAS_ASAN ? 1 : 0) + page - 1) / page * page;
     unsigned char *memory = mmap(NULL, total, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     if (memory == MAP_FAILED)
         abort();
@@ -55,6 +57,8 @@ void *secret_alloc(size_t size)
     madvise(memory, total, MADV_DONTDUMP);
     madvise(memory, total, MADV_DONTFORK);
     memcpy(memory, &total, sizeof total);
+    ASAN_POISON_MEMORY_REGION(memory, total);
+    ASAN_UNPOISON_MEMORY_REGION(memory + page, size);
     return memory + page;
 }
 
@@ -64,7 +68,9 @@ void secret_free(void *memory)
         return;
     unsigned char *start = (unsigned char *)memory - page_size();
     size_t total;
+    ASAN_UNPOISON_MEMORY_REGION(start, sizeof total);
     memcpy(&total, start, sizeof total);
+    ASAN_UNPOISON_MEMORY_REGION(start, total);
     secret_wipe(start, total);
     munmap(start, total);
 }
