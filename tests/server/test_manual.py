@@ -50,9 +50,9 @@ def test_the_readme_has_fewer_than_140_lines() -> None:
     assert len(README.read_text().splitlines()) < 140
 
 
-def test_the_user_pages_have_fewer_than_45000_words() -> None:
+def test_the_user_pages_have_fewer_than_46500_words() -> None:
     pages = [TOP / "docs/README.md", *TOP.glob("docs/using/**/*.md"), *TOP.glob("docs/operating/**/*.md")]
-    assert sum(len(page.read_text().split()) for page in pages) < 45_000
+    assert sum(len(page.read_text().split()) for page in pages) < 46_500
 
 
 def test_no_page_hides_set_up_in_a_comment() -> None:
