@@ -128,11 +128,12 @@ static char *apply_decoder(enum cert_decoder decoder, char *text, struct arena *
 
 static bool is_chain(const char *text, struct arena *arena)
 {
-    unsigned char *der = arena_alloc(arena, strlen(text) + 3);
     size_t n = 0, len;
-    for (char *rest = arena_strdup(arena, text), *word; (word = strsep(&rest, " ")) != NULL;)
-        if (++n > CHAIN_MAX || base64_decode(word, der, &len) != OK || len == 0 || der[0] != DER_SEQUENCE)
+    for (char *rest = arena_strdup(arena, text), *word; (word = strsep(&rest, " ")) != NULL;) {
+        const unsigned char *der = base64_bytes(arena, word, &len);
+        if (++n > CHAIN_MAX || der == NULL || der[0] != DER_SEQUENCE)
             return false;
+    }
     return true;
 }
 

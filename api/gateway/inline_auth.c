@@ -16,10 +16,8 @@ static int add_parameter(struct request *req, const char *encoded, json_t *data)
 {
     size_t size;
     json_t *pair = NULL;
-    unsigned char *text = arena_alloc(&req->arena, strlen(encoded) + 4);
-    int rc = base64url_decode(encoded, text, &size);
-    if (rc == OK)
-        rc = json_parse((const char *)text, size, &pair, NULL);
+    const unsigned char *text = base64url_bytes(&req->arena, encoded, &size);
+    int rc = text != NULL ? json_parse((const char *)text, size, &pair, NULL) : ERR_INVALID;
     const char *key = json_str(pair, "key", NULL);
     json_t *value = json_object_get(pair, "value");
     if (rc != OK || key == NULL || value == NULL || json_object_size(pair) != 2)

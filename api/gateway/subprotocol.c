@@ -43,9 +43,6 @@ const char *subprotocol_token(const struct http_call *call, struct arena *arena)
     const char *encoded = find_subprotocol(call, TOKEN_PREFIX, &len);
     if (encoded == NULL)
         return NULL;
-    char *token = arena_alloc(arena, len + 4);
-    if (base64url_decode(arena_strndup(arena, encoded, len), (unsigned char *)token, &size) != OK)
-        return NULL;
-    token[size] = '\0';
-    return size > 0 && strlen(token) == size ? token : NULL;
+    const char *token = (const char *)base64url_bytes(arena, arena_strndup(arena, encoded, len), &size);
+    return token != NULL && size > 0 && strlen(token) == size ? token : NULL;
 }

@@ -84,10 +84,10 @@ void websocket_put_close(struct buf *out, unsigned code, const char *reason, siz
 
 bool websocket_accept_key(const char *key, char ret_accept[WEBSOCKET_ACCEPT_SIZE])
 {
-    unsigned char nonce[KEY_LENGTH], digest[SHA_DIGEST_LENGTH];
+    unsigned char nonce[16], digest[SHA_DIGEST_LENGTH];
     char text[KEY_LENGTH + sizeof KEY_SUFFIX];
     size_t size;
-    if (strlen(key) != KEY_LENGTH || base64_decode(key, nonce, &size) != OK || size != 16)
+    if (strlen(key) != KEY_LENGTH || base64_decode(key, nonce, sizeof nonce, &size) != OK || size != sizeof nonce)
         return false;
     snprintf(text, sizeof text, "%.24s" KEY_SUFFIX, key);
     SHA1((const unsigned char *)text, strlen(text), digest);

@@ -1,10 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "base/encoding.h"
 
+#include <limits.h>
 #include <openssl/evp.h>
+#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/arena.h"
+#include "base/buf.h"
 #include "base/secret.h"
 
 void hex_encode(const void *data, size_t size, char *ret)
@@ -46,31 +50,44 @@ void base64_encode(const void *data, size_t size, char *ret)
     EVP_EncodeBlock((unsigned char *)ret, data, (int)size);
 }
 
-static int decode_padded(const char *text, size_t bare, size_t padded, unsigned char *ret)
-{
-    char *copy = must_have(malloc(padded + 1));
-    memcpy(copy, text, bare);
-    memset(copy + bare, '=', padded - bare);
-    int n = EVP_DecodeBlock(ret, (unsigned char *)copy, (int)padded);
-    secret_wipe(copy, padded);
-    free(copy);
-    return n;
-}
-
-/* EVP_DecodeBlock wants whole groups of four and counts the padding as data: pad before, subtract after. */
-int base64_decode(const char *text, unsigned char *ret, size_t *ret_size)
+/* The length of the text without its padding. */
+static size_t unpadded_length(const char *text)
 {
     size_t len = strlen(text), bare = len;
     while (bare > 0 && len - bare < 2 && text[bare - 1] == '=')
         bare--;
-    if (bare % 4 == 1 || memchr(text, '=', bare) != NULL || strpbrk(text, " \t\r\n") != NULL)
+    return bare;
+}
+
+static size_t decoded_size(const char *text)
+{
+    size_t len = unpadded_length(text);
+    return len / 4 * 3 + len % 4 * 3 / 4;
+}
+
+/* EVP_DecodeBlock writes whole groups of three bytes, which may not fit into the output. */
+static bool decode_last_group(const char *text, size_t len, unsigned char *ret)
+{
+    unsigned char group[4] = {'A', 'A', 'A', 'A'}, bytes[3];
+    memcpy(group, text, len);
+    bool is_valid = EVP_DecodeBlock(bytes, group, sizeof group) == sizeof bytes;
+    if (is_valid)
+        memcpy(ret, bytes, len - 1);
+    secret_wipe(group, sizeof group);
+    secret_wipe(bytes, sizeof bytes);
+    return is_valid;
+}
+
+int base64_decode(const char *text, unsigned char *ret, size_t capacity, size_t *ret_size)
+{
+    size_t len = unpadded_length(text), size = decoded_size(text), groups = len / 4;
+    if (size > capacity || len > INT_MAX || len % 4 == 1 || strcspn(text, "= \t\r\n") < len)
         return ERR_INVALID;
-    size_t padded = (bare + 3) / 4 * 4;
-    int n = len == padded ? EVP_DecodeBlock(ret, (const unsigned char *)text, (int)len)
-                          : decode_padded(text, bare, padded, ret);
-    if (n < 0)
+    if (groups > 0 && EVP_DecodeBlock(ret, (const unsigned char *)text, (int)groups * 4) != (int)groups * 3)
         return ERR_INVALID;
-    *ret_size = (size_t)n - (padded - bare);
+    if (len % 4 != 0 && !decode_last_group(text + groups * 4, len % 4, ret + groups * 3))
+        return ERR_INVALID;
+    *ret_size = size;
     return OK;
 }
 
@@ -89,15 +106,65 @@ void base64url_encode(const void *data, size_t size, char *ret)
     replace(ret, '/', '_');
 }
 
-int base64url_decode(const char *text, unsigned char *ret, size_t *ret_size)
+int base64url_decode(const char *text, unsigned char *ret, size_t capacity, size_t *ret_size)
 {
     if (strpbrk(text, "+/=") != NULL)
         return ERR_INVALID;
     char *copy = must_have(strdup(text));
     replace(copy, '-', '+');
     replace(copy, '_', '/');
-    int rc = base64_decode(copy, ret, ret_size);
+    int rc = base64_decode(copy, ret, capacity, ret_size);
     secret_wipe(copy, strlen(copy));
     free(copy);
     return rc;
+}
+
+/* ---- Decoding into memory of the right size ---- */
+
+typedef int decoder(const char *text, unsigned char *ret, size_t capacity, size_t *ret_size);
+
+static unsigned char *decode_in_arena(decoder *decode, struct arena *arena, const char *text, size_t *ret_size)
+{
+    size_t size = decoded_size(text);
+    unsigned char *bytes = arena_alloc(arena, size + 1);
+    return decode(text, bytes, size, ret_size) == OK ? bytes : NULL;
+}
+
+unsigned char *base64_bytes(struct arena *arena, const char *text, size_t *ret_size)
+{
+    return decode_in_arena(base64_decode, arena, text, ret_size);
+}
+
+unsigned char *base64url_bytes(struct arena *arena, const char *text, size_t *ret_size)
+{
+    return decode_in_arena(base64url_decode, arena, text, ret_size);
+}
+
+char *base64_string(struct arena *arena, const char *text)
+{
+    size_t size;
+    char *string = (char *)base64_bytes(arena, text, &size);
+    return string != NULL && strlen(string) == size ? string : NULL;
+}
+
+static int decode_into_buf(decoder *decode, const char *text, struct buf *ret)
+{
+    size_t size = decoded_size(text);
+    buf_reserve(ret, size + 1); /* never 0, so that the data is not NULL */
+    int rc = decode(text, ret->data + ret->len, size, &size);
+    if (rc == OK)
+        ret->len += size;
+    else
+        secret_wipe(ret->data + ret->len, size);
+    return rc;
+}
+
+int base64_append(const char *text, struct buf *ret)
+{
+    return decode_into_buf(base64_decode, text, ret);
+}
+
+int base64url_append(const char *text, struct buf *ret)
+{
+    return decode_into_buf(base64url_decode, text, ret);
 }

@@ -53,14 +53,8 @@ json_t *text_time(int64_t time_ns)
 
 bool text_bytes(const char *text, struct buf *ret)
 {
-    size_t len = 0;
-    if (text[0] == '\0')
-        return false;
-    buf_reserve(ret, strlen(text) * 3 / 4 + 3);
-    if (base64_decode(text, ret->data + ret->len, &len) != OK)
-        return false;
-    ret->len += len;
-    return len > 0; /* "==" is base64 of nothing, too */
+    size_t before = ret->len;
+    return text[0] != '\0' && base64_append(text, ret) == OK && ret->len > before; /* "==" is base64 of nothing, too */
 }
 
 /* A text without its line ends. */
@@ -76,16 +70,11 @@ static void put_joined(const char *text, struct buf *ret)
 int text_decode(const char *text, bool for_urls, struct buf *ret)
 {
     struct buf joined = BUF_INIT;
-    size_t len = 0;
     if (strpbrk(text, "\r\n") != NULL) {
         put_joined(text, &joined);
         text = buf_str(&joined);
     }
-    buf_reserve(ret, strlen(text) * 3 / 4 + 3);
-    int rc =
-        for_urls ? base64url_decode(text, ret->data + ret->len, &len) : base64_decode(text, ret->data + ret->len, &len);
-    if (rc == OK)
-        ret->len += len;
+    int rc = for_urls ? base64url_append(text, ret) : base64_append(text, ret);
     buf_close(&joined);
     return rc;
 }

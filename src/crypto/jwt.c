@@ -126,14 +126,13 @@ struct parts {
 /* NULL for what is no object in base64url; one that says a thing twice is none: who reads it may take either. */
 static json_t *read_object(const char *text, size_t len)
 {
-    size_t size = 0;
     char *part = must_have(strndup(text, len));
-    unsigned char *bytes = must_have(malloc(len + 3));
+    struct buf bytes = BUF_INIT;
     json_t *value = NULL;
-    if (base64url_decode(part, bytes, &size) == OK)
-        value = json_loadb((const char *)bytes, size, JSON_REJECT_DUPLICATES, NULL);
+    if (base64url_append(part, &bytes) == OK)
+        value = json_loadb((const char *)bytes.data, bytes.len, JSON_REJECT_DUPLICATES, NULL);
     free(part);
-    free(bytes);
+    buf_close(&bytes);
     if (json_is_object(value))
         return value;
     json_decref(value);
@@ -150,11 +149,9 @@ static void parts_close(struct parts *parts)
 static int split(const char *token, bool may_be_empty, struct parts *parts)
 {
     const char *first = strchr(token, '.'), *second = first != NULL ? strchr(first + 1, '.') : NULL;
-    unsigned char signature[SIGNATURE_MAX * 4 / 3 + 8];
-    if (second == NULL || strlen(token) > TOKEN_TEXT_MAX || strlen(second + 1) > sizeof signature - 4 ||
-        base64url_decode(second + 1, signature, &parts->size) != OK || parts->size == 0 || parts->size > SIGNATURE_MAX)
+    if (second == NULL || strlen(token) > TOKEN_TEXT_MAX ||
+        base64url_decode(second + 1, parts->signature, sizeof parts->signature, &parts->size) != OK || parts->size == 0)
         return ERR_INVALID;
-    memcpy(parts->signature, signature, parts->size);
     parts->signed_len = (size_t)(second - token);
     parts->header = read_object(token, (size_t)(first - token));
     parts->claims =

@@ -153,13 +153,8 @@ int jwt_key_describe(const json_t *record, json_t **ret_jwk)
 /* A member of a JWK; 0 bytes when it is not there, or longer than max. */
 static size_t member(const json_t *jwk, const char *name, unsigned char *ret, size_t max)
 {
-    unsigned char bytes[SIGNATURE_MAX + 4];
-    size_t len = 0;
-    const char *text = json_str(jwk, name, "");
-    if (strlen(text) > SIGNATURE_MAX * 4 / 3 + 2 || base64url_decode(text, bytes, &len) != OK || len > max)
-        return 0;
-    memcpy(ret, bytes, len);
-    return len;
+    size_t len;
+    return base64url_decode(json_str(jwk, name, ""), ret, max, &len) == OK ? len : 0;
 }
 
 static BIGNUM *number(const json_t *jwk, const char *name, size_t max)

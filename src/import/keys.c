@@ -75,11 +75,10 @@ int foreign_blob_read(const void *blob, size_t len, struct foreign_blob *ret)
 
 static bool read_term(const json_t *row, struct foreign_term *ret)
 {
-    unsigned char key[2 * FOREIGN_KEY_SIZE];
+    unsigned char key[FOREIGN_KEY_SIZE];
     const char *text = json_str(row, "Value", "");
     size_t size = 0;
-    bool fits = strlen(text) < BASE64_SIZE(FOREIGN_KEY_SIZE) && base64_decode(text, key, &size) == OK &&
-                size == FOREIGN_KEY_SIZE;
+    bool fits = base64_decode(text, key, sizeof key, &size) == OK && size == FOREIGN_KEY_SIZE;
     if (fits)
         *ret = (struct foreign_term){.term = (uint32_t)json_int(row, "Term", 0), .ctx = aead_decrypt_new(key)};
     secret_wipe(key, sizeof key);

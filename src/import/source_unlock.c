@@ -85,8 +85,7 @@ static int open_root_key(struct import_source *source, struct seal_place seal, u
     int rc = open_blob(source, seal, record.value, record.len, &text, err);
     json_t *keys = rc == OK ? json_read(text.data, text.len) : NULL;
     const char *key = json_string_value(json_array_get(keys, 0));
-    if (rc == OK && (key == NULL || strlen(key) >= BASE64_SIZE(FOREIGN_KEY_SIZE) ||
-                     base64_decode(key, bytes, &size) != OK || size != FOREIGN_KEY_SIZE))
+    if (rc == OK && (key == NULL || base64_decode(key, bytes, sizeof bytes, &size) != OK || size != FOREIGN_KEY_SIZE))
         rc = ERR_DENIED;
     if (rc == OK)
         memcpy(ret_key, bytes, FOREIGN_KEY_SIZE);

@@ -145,13 +145,12 @@ static int set_raw_body(struct request *req, int status, const char *type, const
     if (json_is_string(body))
         json_put_characters(&text, body);
     const char *given = buf_str(&text);
-    struct buf bytes = {.data = arena_alloc(&req->arena, text.len + 4)};
-    bool is_base64 =
-        text.len % 4 == 0 && strlen(given) == text.len && base64_decode(given, bytes.data, &bytes.len) == OK;
-    if (!is_base64)
-        memcpy(bytes.data, given, bytes.len = text.len);
+    struct buf bytes = BUF_INIT;
+    if (text.len % 4 == 0 && strlen(given) == text.len)
+        bytes.data = base64_bytes(&req->arena, given, &bytes.len);
+    if (bytes.data == NULL)
+        bytes = (struct buf){.data = arena_dup(&req->arena, given, text.len + 1), .len = text.len};
     buf_close(&text);
-    bytes.data[bytes.len] = '\0';
     reply_status(req, status);
     if (strlen((const char *)bytes.data) < bytes.len)
         return reply_bytes(req, type, &bytes);

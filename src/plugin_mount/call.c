@@ -56,9 +56,9 @@ static void put_headers(struct buf *out, struct request *req)
 
 static void put_certificate(struct buf *out, struct request *req, const char *base64)
 {
-    unsigned char *der = arena_alloc(&req->arena, strlen(base64) + 3);
     size_t len;
-    if (base64_decode(base64, der, &len) != OK)
+    const unsigned char *der = base64_bytes(&req->arena, base64, &len);
+    if (der == NULL)
         return;
     size_t start = protobuf_begin(out, 1);
     protobuf_put_bytes(out, 1, der, len);

@@ -29,12 +29,12 @@ static int path_of(struct request *req, const void *key, size_t len, const char 
 
 static int put_entry(struct request *req, struct protobuf_field key, struct buf *record, struct buf *reply)
 {
-    unsigned char *value = arena_alloc(&req->arena, record->len + 3);
     size_t len;
     if (record->len < 2 || record->data[0] != '"')
         return ERR_CORRUPT;
     record->data[record->len - 1] = '\0';
-    if (base64_decode((const char *)record->data + 1, value, &len) != OK)
+    const unsigned char *value = base64_bytes(&req->arena, (const char *)record->data + 1, &len);
+    if (value == NULL)
         return ERR_CORRUPT;
     size_t start = protobuf_begin(reply, 1);
     protobuf_put_bytes(reply, 1, key.data, key.len);

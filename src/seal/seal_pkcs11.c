@@ -254,8 +254,8 @@ static int read_stored(const json_t *stored, struct hsm_key *ret_key, struct hsm
                                 .mechanism = hsm_mechanism_name(json_str(stored, "mechanism", "")),
                                 .oaep_hash = json_str(stored, "hash", "")};
     if (ret_key->mechanism == NULL || !hsm_knows_hash(ret_key->oaep_hash) || strlen(iv) != 2 * sizeof ret_box->iv ||
-        hex_decode(iv, ret_box->iv, &iv_len) != OK || strlen(text) / 4 * 3 + 6 > sizeof ret_box->data ||
-        base64_decode(text, ret_box->data, &ret_box->len) != OK)
+        hex_decode(iv, ret_box->iv, &iv_len) != OK ||
+        base64_decode(text, ret_box->data, sizeof ret_box->data, &ret_box->len) != OK)
         return err_set(err, ERR_CORRUPT, "the stored unseal key is damaged");
     return OK;
 }

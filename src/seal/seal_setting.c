@@ -58,11 +58,9 @@ void seal_trim(struct buf *text)
 
 int seal_take_key(const char *text, unsigned char ret_unseal_key[BARRIER_KEY_SIZE])
 {
-    unsigned char bytes[BASE64_SIZE(BARRIER_KEY_SIZE) + 4];
+    unsigned char bytes[BARRIER_KEY_SIZE];
     size_t size = 0;
-    int rc = strlen(text) < sizeof bytes && base64_decode(text, bytes, &size) == OK && size == BARRIER_KEY_SIZE
-                 ? OK
-                 : ERR_CORRUPT;
+    int rc = base64_decode(text, bytes, sizeof bytes, &size) == OK && size == sizeof bytes ? OK : ERR_CORRUPT;
     if (rc == OK)
         memcpy(ret_unseal_key, bytes, BARRIER_KEY_SIZE);
     secret_wipe(bytes, sizeof bytes);

@@ -45,7 +45,7 @@ static int decode(const char *name, struct buf *text, unsigned char ret_key[BARR
         else if (text->len == 2 * BARRIER_KEY_SIZE)
             rc = hex_decode(buf_str(text), bytes, &size);
         else
-            rc = base64_decode(buf_str(text), bytes, &size);
+            rc = base64_decode(buf_str(text), bytes, sizeof bytes, &size);
     }
     if (rc == OK && size == BARRIER_KEY_SIZE)
         memcpy(ret_key, bytes, BARRIER_KEY_SIZE);
@@ -142,9 +142,9 @@ static int unwrap(const json_t *settings, const char *name, const json_t *stored
                   unsigned char ret_unseal_key[BARRIER_KEY_SIZE], struct err *err)
 {
     const char *text = json_str(stored, "unseal_key", "");
-    unsigned char wrapped[BASE64_SIZE(SEAL_WRAPPED_SIZE)];
+    unsigned char wrapped[SEAL_WRAPPED_SIZE];
     size_t size;
-    if (strlen(text) >= BASE64_SIZE(SEAL_WRAPPED_SIZE) || base64_decode(text, wrapped, &size) != OK)
+    if (base64_decode(text, wrapped, sizeof wrapped, &size) != OK)
         return err_set(err, ERR_CORRUPT, "the stored unseal key is damaged");
     unsigned char *key = secret_alloc(BARRIER_KEY_SIZE);
     int rc = read_key(settings, name, key, err);

@@ -231,17 +231,12 @@ static int open_foreign(const json_t *settings, const struct foreign_ciphertext 
                         struct err *err)
 {
     json_t *answer;
-    size_t size;
     const struct buf *sealed = foreign->sealed;
     int rc = ask(settings, "decrypt", get(settings, "key_name"),
                  json_pack("{s:s%}", "ciphertext", (const char *)sealed->data, sealed->len), &answer, err);
     if (rc != OK)
         return rc;
-    const char *text = json_str(json_map_at(answer, "data"), "plaintext", "");
-    buf_reserve(ret, BASE64_SIZE(strlen(text)));
-    rc = base64_decode(text, ret->data + ret->len, &size);
-    if (rc == OK)
-        ret->len += size;
+    rc = base64_append(json_str(json_map_at(answer, "data"), "plaintext", ""), ret);
     json_decref(answer);
     return rc == OK ? OK : err_set(err, ERR_CORRUPT, "seal \"transit\": what was decrypted is not base64");
 }

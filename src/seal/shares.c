@@ -112,7 +112,7 @@ static int decode_share(const char *prefix, const char *text, unsigned char *ret
     if (len > 0 && len < 200) {
         rc = hex_decode(text, bytes, &size);
         if (rc != OK || size < SHARE_MIN || size > SHARE_MAX)
-            rc = base64_decode(text, bytes, &size);
+            rc = base64_decode(text, bytes, sizeof bytes, &size);
     }
     if (rc != OK)
         rc = err_set(err, ERR_INVALID, "'key' must be a valid hex or base64 string");

@@ -62,11 +62,8 @@ int sys_password_read(struct request *req)
 /* A text that is the base64 of a policy stands for it. */
 static const char *decoded(struct request *req, const char *text)
 {
-    size_t size;
-    unsigned char *bytes = arena_alloc(&req->arena, strlen(text) + 4);
-    if (base64_decode(text, bytes, &size) != OK || memchr(bytes, 0, size) != NULL)
-        return text;
-    return arena_strndup(&req->arena, (const char *)bytes, size);
+    const char *string = base64_string(&req->arena, text);
+    return string != NULL ? string : text;
 }
 
 int sys_password_write(struct request *req)

@@ -160,12 +160,8 @@ int sys_policies_acl_read(struct request *req)
 /* A text that is the base64 of a policy stands for it. */
 static const char *decoded(struct request *req, const char *text)
 {
-    size_t size;
-    unsigned char *bytes = arena_alloc(&req->arena, strlen(text) + 4);
-    if (strpbrk(text, " {\"\n") != NULL || base64_decode(text, bytes, &size) != OK || memchr(bytes, 0, size) != NULL)
-        return text;
-    bytes[size] = '\0';
-    return (const char *)bytes;
+    const char *string = base64_string(&req->arena, text);
+    return string != NULL ? string : text;
 }
 
 /* Seconds since 1970, or RFC 3339. */

@@ -64,13 +64,13 @@ static void try_encoding(const char *text, const char *rest)
         hex_encode(bytes, size, encoded);
         assert(strcasecmp(encoded, text) == 0);
     }
-    if (base64_decode(text, bytes, &size) == OK) {
+    if (base64_decode(text, bytes, len, &size) == OK) {
         base64_encode(bytes, size, encoded);
-        assert(base64_decode(encoded, back, &again) == OK && again == size && memcmp(bytes, back, size) == 0);
+        assert(base64_decode(encoded, back, size, &again) == OK && again == size && memcmp(bytes, back, size) == 0);
     }
-    if (base64url_decode(text, bytes, &size) == OK) {
+    if (base64url_decode(text, bytes, len, &size) == OK) {
         base64url_encode(bytes, size, encoded);
-        assert(base64url_decode(encoded, back, &again) == OK && again == size && memcmp(bytes, back, size) == 0);
+        assert(base64url_decode(encoded, back, size, &again) == OK && again == size && memcmp(bytes, back, size) == 0);
     }
     free(bytes);
     free(back);

@@ -29,18 +29,14 @@ struct signature {
 static const char *decode(struct request *req, const char *name)
 {
     const char *text = field_str(req, name, "");
-    unsigned char *bytes = arena_alloc(&req->arena, strlen(text) * 3 / 4 + 4);
-    size_t size;
+    const char *decoded = base64_string(&req->arena, text);
     if (text[0] == '\0') {
         fail(req, ERR_INVALID, "missing %s", name);
         return NULL;
     }
-    if (base64_decode(text, bytes, &size) != OK || memchr(bytes, 0, size) != NULL) {
+    if (decoded == NULL)
         fail(req, ERR_INVALID, "failed to base64 decode %s", name);
-        return NULL;
-    }
-    bytes[size] = '\0';
-    return (const char *)bytes;
+    return decoded;
 }
 
 /* Its path would be signed as well: there must be none. */
@@ -115,11 +111,10 @@ static const json_t *given_headers(struct request *req)
     json_t *given = field_json(req, "iam_request_headers");
     const char *text = json_string_value(given);
     if (text != NULL) {
-        unsigned char *bytes = arena_alloc(&req->arena, strlen(text) * 3 / 4 + 4);
-        size_t size = 0;
-        bool is_plain = text[0] == '{' || base64_decode(text, bytes, &size) != OK;
+        size_t size = strlen(text);
+        const char *decoded = (const char *)base64_bytes(&req->arena, text, &size);
         given = NULL;
-        if (json_parse(is_plain ? text : (const char *)bytes, is_plain ? strlen(text) : size, &given, NULL) == OK)
+        if (json_parse(decoded != NULL ? decoded : text, size, &given, NULL) == OK)
             request_own(req, given);
     }
     if (json_object_size(given) > 0)

@@ -154,7 +154,7 @@ static int unmix(struct cli *cli, const char *encoded, const char *otp)
     unsigned char bytes[ENCODED_MAX];
     size_t size;
     json_t *token;
-    if (strlen(encoded) > ENCODED_MAX / 2 || base64_decode(encoded, bytes, &size))
+    if (base64_decode(encoded, bytes, sizeof bytes, &size))
         return cli_mistake("Error decoding root token: it is not valid base64");
     if (size != strlen(otp))
         return cli_mistake("Error decoding root token: the token has %zu characters and the OTP %zu", size,

@@ -24,15 +24,13 @@ static int take_armored(const char *path, const char *text, struct buf *ret)
 /* The file as base64 without line ends; false when it is none. */
 static bool take_base64(const struct buf *file, struct buf *ret)
 {
-    size_t size;
-    unsigned char *bytes;
+    struct buf bytes = BUF_INIT;
     bool is_base64 = memchr(file->data, '\0', file->len) == NULL;
     for (size_t i = 0; i < file->len; i++)
         if (strchr(" \t\r\n", file->data[i]) == NULL)
             buf_put_u8(ret, file->data[i]);
-    bytes = malloc(ret->len / 4 * 3 + 6);
-    is_base64 = is_base64 && bytes != NULL && !base64_decode(buf_str(ret), bytes, &size);
-    free(bytes);
+    is_base64 = is_base64 && base64_append(buf_str(ret), &bytes) == OK;
+    buf_close(&bytes);
     return is_base64;
 }
 
@@ -46,10 +44,10 @@ static void put_base64(const struct buf *file, struct buf *ret)
 static bool is_private(struct buf *key)
 {
     char head[5] = "";
-    unsigned char bytes[6];
+    unsigned char bytes[3];
     size_t size = 0;
     memcpy(head, buf_str(key), key->len < 4 ? key->len : 4);
-    if (base64_decode(head, bytes, &size) || size < 1)
+    if (base64_decode(head, bytes, sizeof bytes, &size) || size < 1)
         return false;
     return bytes[0] == 0xc5 || (bytes[0] & 0xfc) == 0x94;
 }

@@ -19,18 +19,14 @@
 static int read_key(struct cli *cli, const char *given, struct buf *ret_key, struct err *err)
 {
     struct buf text = BUF_INIT;
-    size_t len = 0;
     int rc = OK;
     if (given[0] == '@')
         rc = data_args_read_file(cli, given + 1, &text, err);
     else
         buf_puts(&text, given);
     if (rc == OK) {
-        const char *trimmed = cli_trim(cli, buf_str(&text), "");
-        buf_reserve(ret_key, strlen(trimmed) + 4);
-        rc = base64_decode(trimmed, ret_key->data, &len);
-        ret_key->len = len;
-        if (rc != OK || len == 0)
+        rc = base64_append(cli_trim(cli, buf_str(&text), ""), ret_key);
+        if (rc != OK || ret_key->len == 0)
             rc = err_set(err, ERR_INVALID, "the key must be in base64: raw bytes, or PKCS #8 in DER");
     }
     buf_close(&text);

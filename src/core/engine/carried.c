@@ -64,10 +64,11 @@ static json_t *open_sealed(struct request *req, const unsigned char *key, const 
 
 int carried_open(struct request *req, const char *key_text, const char *text, json_t **ret_record)
 {
-    unsigned char key[AEAD_KEY_SIZE], *sealed = arena_alloc(&req->arena, strlen(text) + 3);
+    unsigned char key[AEAD_KEY_SIZE];
     json_t *record = NULL;
     size_t len;
-    if (read_key(key_text, key) && base64url_decode(text, sealed, &len) == OK)
+    const unsigned char *sealed = base64url_bytes(&req->arena, text, &len);
+    if (read_key(key_text, key) && sealed != NULL)
         record = open_sealed(req, key, sealed, len);
     secret_wipe(key, sizeof key);
     request_own(req, record);

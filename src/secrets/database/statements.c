@@ -12,15 +12,15 @@
 /* Clients may send text in base64; what is no text then was none. */
 static char *decode(const char *given)
 {
-    size_t len = 0;
-    unsigned char *text = must_have(malloc(strlen(given) + 4));
-    bool is_base64 = strlen(given) % 4 == 0 && base64_decode(given, text, &len) == OK && len > 0;
-    for (size_t i = 0; i < len && is_base64; i++)
-        is_base64 = isprint(text[i]) || isspace(text[i]);
-    text[is_base64 ? len : 0] = '\0';
-    if (!is_base64)
-        strcpy((char *)text, given);
-    return (char *)text;
+    struct buf text = BUF_INIT;
+    bool is_base64 = strlen(given) % 4 == 0 && base64_append(given, &text) == OK && text.len > 0;
+    for (size_t i = 0; i < text.len && is_base64; i++)
+        is_base64 = isprint(text.data[i]) || isspace(text.data[i]);
+    if (!is_base64) {
+        buf_clear(&text);
+        buf_puts(&text, given);
+    }
+    return buf_detach(&text);
 }
 
 static bool is_blank(const char *text)

@@ -20,12 +20,8 @@ const struct record_kind oidc_roles = {
 /* It may be given as base64, too. */
 static const char *decoded(struct request *req, const char *text)
 {
-    size_t size = 0;
-    unsigned char *bytes = arena_alloc(&req->arena, strlen(text) * 3 / 4 + 4);
-    if (strpbrk(text, " {\"\n") != NULL || base64_decode(text, bytes, &size) != OK || memchr(bytes, 0, size) != NULL)
-        return text;
-    bytes[size] = '\0';
-    return (const char *)bytes;
+    const char *string = base64_string(&req->arena, text);
+    return string != NULL ? string : text;
 }
 
 int oidc_take_template(struct request *req, json_t *role)

@@ -45,15 +45,14 @@ static void read_secret(struct request *req, struct exchange *exchange)
     static const char basic[] = "Basic ";
     json_t *values = req->header_values != NULL ? req->header_values(req, "authorization") : NULL;
     const char *header = json_string_value(json_array_get(values, 0));
-    size_t len = header != NULL ? strlen(header) : 0;
-    unsigned char *pair = arena_alloc(&req->arena, len + 1);
+    size_t len;
     request_own(req, values);
     exchange->client_id = field_str(req, "client_id", "");
     exchange->client_secret = field_str(req, "client_secret", "");
-    if (header == NULL || strncmp(header, basic, strlen(basic)) != 0 ||
-        base64_decode(header + strlen(basic), pair, &len) != OK)
+    if (header == NULL || strncmp(header, basic, strlen(basic)) != 0)
         return;
-    const char *colon = memchr(pair, ':', len);
+    const unsigned char *pair = base64_bytes(&req->arena, header + strlen(basic), &len);
+    const char *colon = pair != NULL ? memchr(pair, ':', len) : NULL;
     if (colon == NULL)
         return;
     exchange->client_id = unescaped(req, (const char *)pair, (size_t)(colon - (const char *)pair));

@@ -168,15 +168,15 @@ static void base64_is_read_with_and_without_padding(void **state)
     (void)state;
     unsigned char bytes[64];
     size_t size;
-    assert_int_equal(base64_decode("aGVsbG8=", bytes, &size), OK);
+    assert_int_equal(base64_decode("aGVsbG8=", bytes, sizeof bytes, &size), OK);
     assert_int_equal(size, 5);
-    assert_int_equal(base64_decode("aGVsbG8", bytes, &size), OK);
+    assert_int_equal(base64_decode("aGVsbG8", bytes, sizeof bytes, &size), OK);
     assert_memory_equal(bytes, "hello", 5);
-    assert_int_equal(base64_decode("aGVsbA", bytes, &size), OK);
+    assert_int_equal(base64_decode("aGVsbA", bytes, sizeof bytes, &size), OK);
     assert_int_equal(size, 4);
-    static const char *const bad[] = {"a", "aGVsb===", "aG=sbG8=", "aGVs bG8=", "aGVs\n", "!!!!"};
+    static const char *const bad[] = {"a", "aGVsb===", "aG=sbG8=", "aGVs bG8=", "aGVs\n", "!!!!", "aGVs----"};
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++)
-        assert_int_equal(base64_decode(bad[i], bytes, &size), ERR_INVALID);
+        assert_int_equal(base64_decode(bad[i], bytes, sizeof bytes, &size), ERR_INVALID);
 }
 
 static void every_byte_survives_hex_and_base64(void **state)
@@ -193,14 +193,31 @@ static void every_byte_survives_hex_and_base64(void **state)
         assert_int_equal(size, n);
         assert_memory_equal(back, bytes, n);
         base64_encode(bytes, n, text);
-        assert_int_equal(base64_decode(text, back, &size), OK);
+        assert_int_equal(base64_decode(text, back, sizeof back, &size), OK);
         assert_int_equal(size, n);
         assert_memory_equal(back, bytes, n);
         base64url_encode(bytes, n, text);
         assert_null(strpbrk(text, "+/="));
-        assert_int_equal(base64url_decode(text, back, &size), OK);
+        assert_int_equal(base64url_decode(text, back, sizeof back, &size), OK);
         assert_int_equal(size, n);
         assert_memory_equal(back, bytes, n);
+    }
+}
+
+static void base64_fills_an_output_of_its_size_and_is_refused_by_a_smaller_one(void **state)
+{
+    (void)state;
+    static const unsigned char bytes[] = "0123456789";
+    char text[BASE64_SIZE(sizeof bytes)];
+    for (size_t n = 1; n < sizeof bytes; n++) {
+        unsigned char back[sizeof bytes] = {0};
+        size_t size = 0;
+        base64_encode(bytes, n, text);
+        assert_int_equal(base64_decode(text, back, n - 1, &size), ERR_INVALID);
+        assert_int_equal(back[n - 1], 0);
+        assert_int_equal(base64_decode(text, back, n, &size), OK);
+        assert_memory_equal(back, bytes, n);
+        assert_int_equal(back[n], 0);
     }
 }
 
@@ -211,7 +228,7 @@ static void the_alphabet_for_names_is_another_one(void **state)
     unsigned char back[16];
     size_t size;
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++)
-        assert_int_equal(base64url_decode(bad[i], back, &size), ERR_INVALID);
+        assert_int_equal(base64url_decode(bad[i], back, sizeof back, &size), ERR_INVALID);
 }
 
 static void a_reader_never_runs_over(void **state)
@@ -699,6 +716,8 @@ static const struct CMUnitTest tests[] = {
     {"base64 is read with and without padding, and nothing else is", base64_is_read_with_and_without_padding, NULL,
      NULL, NULL},
     {"every byte survives hex and base64", every_byte_survives_hex_and_base64, NULL, NULL, NULL},
+    {"base64 fills an output of its size, and is refused by a smaller one",
+     base64_fills_an_output_of_its_size_and_is_refused_by_a_smaller_one, NULL, NULL, NULL},
     {"base64 for names is read in its own alphabet alone", the_alphabet_for_names_is_another_one, NULL, NULL, NULL},
     {"a reader never runs over its end", a_reader_never_runs_over, NULL, NULL, NULL},
     {"arena memory is zeroed and aligned", arena_memory_is_zeroed_and_aligned, NULL, NULL, NULL},

@@ -89,7 +89,7 @@ static void a_key_cut_off_or_changed_never_encrypts(void **state)
     unsigned char bytes[sizeof key];
     char text[sizeof key];
     size_t size;
-    assert_int_equal(base64_decode(key, bytes, &size), OK);
+    assert_int_equal(base64_decode(key, bytes, sizeof bytes, &size), OK);
     for (size_t n = 0; n < size; n++) {
         base64_encode(bytes, n, text);
         assert_int_equal(pgp_check(text, NULL), ERR_INVALID);

@@ -227,7 +227,7 @@ int root_token_decode(struct request *req)
     size_t size;
     if (encoded[0] == '\0' || otp[0] == '\0')
         return fail(req, ERR_INVALID, "provided 'encoded_token' or 'otp' is empty");
-    if (strlen(encoded) > ENCODED_MAX / 2 || base64_decode(encoded, bytes, &size) != OK)
+    if (base64_decode(encoded, bytes, sizeof bytes, &size) != OK)
         return fail(req, ERR_INVALID, "error decoding token: it is not base64");
     if (size != strlen(otp))
         return fail(req, ERR_INVALID, "error xoring token: length of byte slices is not equivalent: %zu != %zu", size,

@@ -347,10 +347,8 @@ static bool state_comes(struct core *core, uint64_t index, bool *ret_vain)
 static void take_members(struct core *core, const char *text)
 {
     struct buf list = BUF_INIT;
-    size_t len = 0;
-    buf_reserve(&list, strlen(text) + 4);
-    if (*text != '\0' && base64_decode(text, list.data, &len) == OK)
-        cluster_take_list(core->cluster, list.data, len);
+    if (*text != '\0' && base64_append(text, &list) == OK)
+        cluster_take_list(core->cluster, list.data, list.len);
     buf_close(&list);
 }
 

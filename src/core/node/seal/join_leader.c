@@ -61,10 +61,9 @@ int join_challenge(struct request *req, const char *node_id, json_t **ret_data)
 
 static int check_challenge(struct request *req, const char *text, const char *node_id)
 {
-    unsigned char bytes[CHALLENGE_SIZE + 8], mac[32];
+    unsigned char bytes[CHALLENGE_SIZE], mac[32];
     size_t size = 0;
-    if (strlen(text) >= BASE64_SIZE(CHALLENGE_SIZE) || base64_decode(text, bytes, &size) != OK ||
-        size != CHALLENGE_SIZE)
+    if (base64_decode(text, bytes, sizeof bytes, &size) != OK || size != CHALLENGE_SIZE)
         return fail(req, ERR_INVALID, "this challenge does not come from this cluster");
     int rc = challenge_mac(req, bytes, node_id, mac);
     if (rc != OK)

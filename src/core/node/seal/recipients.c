@@ -110,8 +110,7 @@ static json_t *to_hex(const json_t *base64)
     for (size_t i = 0; list != NULL && i < json_array_size(base64); i++) {
         const char *text = json_string_value(json_array_get(base64, i));
         struct buf message = BUF_INIT;
-        buf_reserve(&message, strlen(text) / 4 * 3 + 3);
-        if (base64_decode(text, message.data, &message.len) == OK) {
+        if (base64_append(text, &message) == OK) {
             json_array_append_new(list, as_hex(message.data, message.len));
         } else {
             json_decref(list);

@@ -21,8 +21,8 @@ json_t *activation_token_read(const char *token)
     unsigned char text[TOKEN_MAX];
     json_t *contents = NULL;
     size_t len;
-    if (strncmp(token, PREFIX, strlen(PREFIX)) == 0 && strlen(token) < TOKEN_MAX &&
-        base64url_decode(token + strlen(PREFIX), text, &len) == OK)
+    if (strncmp(token, PREFIX, strlen(PREFIX)) == 0 &&
+        base64url_decode(token + strlen(PREFIX), text, sizeof text, &len) == OK)
         (void)!json_parse((const char *)text, len, &contents, NULL);
     secret_wipe(text, sizeof text);
     if (*site_word(contents, "link", SITE_ID_SIZE) != '\0' && *site_word(contents, "secret", SITE_SECRET_SIZE) != '\0')

@@ -67,9 +67,10 @@ static int open_request(const struct site_call *call, struct buf *ret_sealed, st
     const char *text = field_str(call->req, "message", "");
     if (call->link == NULL || strlen(text) > 2 * (size_t)SITE_HEAD_MAX)
         return ERR_DENIED;
-    ret_sealed->data = arena_alloc(&call->req->arena, strlen(text) + 3);
-    int rc = base64_decode(text, ret_sealed->data, &ret_sealed->len);
-    return rc == OK ? site_message_open(json_str(call->link, "secret", ""), NULL, ret_sealed, ret_message) : rc;
+    ret_sealed->data = base64_bytes(&call->req->arena, text, &ret_sealed->len);
+    if (ret_sealed->data == NULL)
+        return ERR_INVALID;
+    return site_message_open(json_str(call->link, "secret", ""), NULL, ret_sealed, ret_message);
 }
 
 static int serve_call(struct site_call *call)

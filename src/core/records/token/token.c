@@ -233,9 +233,9 @@ static const char *text_inside(struct request *req, const char *client_token)
     struct protobuf_field signed_part, text;
     if (strncmp(client_token, "hvs.", 4) != 0 || len <= TOKEN_LENGTH)
         return NULL;
-    unsigned char *bytes = arena_alloc(&req->arena, len);
-    bool fits = base64url_decode(client_token + 4, bytes, &size) == OK && protobuf_find(bytes, size, 3, &signed_part) &&
-                signed_part.is_block && protobuf_find(signed_part.data, signed_part.len, 1, &text) && text.is_block &&
+    const unsigned char *bytes = base64url_bytes(&req->arena, client_token + 4, &size);
+    bool fits = bytes != NULL && protobuf_find(bytes, size, 3, &signed_part) && signed_part.is_block &&
+                protobuf_find(signed_part.data, signed_part.len, 1, &text) && text.is_block &&
                 memchr(text.data, '\0', text.len) == NULL;
     return fits ? arena_strndup(&req->arena, (const char *)text.data, text.len) : NULL;
 }

@@ -60,7 +60,7 @@ int token_batch_open(struct barrier *barrier, uint32_t oldest_term, const char *
     size_t size = 0;
     int rc = token_text_is_batch(text) && strlen(text) <= TOKEN_BATCH_TEXT_MAX ? OK : ERR_INVALID;
     if (rc == OK)
-        rc = base64url_decode(text + strlen(PREFIX), sealed, &size);
+        rc = base64url_decode(text + strlen(PREFIX), sealed, sizeof sealed, &size);
     if (rc == OK)
         rc = term_of(sealed, size) >= oldest_term ? place(barrier, key) : ERR_NOTFOUND;
     if (rc == OK)

@@ -93,14 +93,14 @@ static int take_contacts(struct request *req, const struct acme *acme, json_t *a
 
 static bool is_signed_by(const char *key, const json_t *jws)
 {
-    unsigned char mac[EVP_MAX_MD_SIZE], given[EVP_MAX_MD_SIZE * 2];
+    unsigned char mac[EVP_MAX_MD_SIZE], given[EVP_MAX_MD_SIZE];
     unsigned char raw[64];
     const char *signature = json_str(jws, "signature", "");
     size_t raw_len, given_len;
     unsigned len = 0;
     struct buf text = BUF_INIT;
-    if (strlen(signature) > EVP_MAX_MD_SIZE || base64url_decode(signature, given, &given_len) != OK ||
-        strlen(key) > 64 || base64url_decode(key, raw, &raw_len) != OK)
+    if (base64url_decode(signature, given, sizeof given, &given_len) != OK ||
+        base64url_decode(key, raw, sizeof raw, &raw_len) != OK)
         return false;
     buf_printf(&text, "%s.%s", json_str(jws, "protected", ""), json_str(jws, "payload", ""));
     bool is_made = HMAC(EVP_sha256(), raw, (int)raw_len, text.data, text.len, mac, &len) != NULL;

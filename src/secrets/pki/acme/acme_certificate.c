@@ -12,8 +12,7 @@
 static const unsigned char *bytes_of(struct request *req, const struct acme *acme, const char *name, size_t *ret_len)
 {
     const char *text = json_str(acme->payload, name, "");
-    unsigned char *bytes = arena_alloc(&req->arena, strlen(text) + 3);
-    return text[0] != '\0' && base64url_decode(text, bytes, ret_len) == OK ? bytes : NULL;
+    return text[0] != '\0' ? base64url_bytes(&req->arena, text, ret_len) : NULL;
 }
 
 /* ---- Names ---- */

@@ -116,10 +116,10 @@ const char *acme_thumbprint(struct request *req, const json_t *jwk)
 
 const json_t *acme_part(struct request *req, const char *text)
 {
-    unsigned char *bytes = arena_alloc(&req->arena, strlen(text) + 3);
     json_t *part = NULL;
     size_t len = 0;
-    if (base64url_decode(text, bytes, &len) != OK || json_parse((const char *)bytes, len, &part, NULL) != OK)
+    const unsigned char *bytes = base64url_bytes(&req->arena, text, &len);
+    if (bytes == NULL || json_parse((const char *)bytes, len, &part, NULL) != OK)
         return NULL;
     request_own(req, part);
     return json_is_object(part) ? part : NULL;
