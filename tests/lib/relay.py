@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterator
 from typing import BinaryIO
 from urllib.parse import urlsplit
 
+from .slapd import Slapd
 from .web import Request, Response, Service
 from .wire import Listener
 
@@ -133,7 +134,7 @@ class LdapRelay(Listener):
             while (request := Message(requests)).kind != UNBIND:
                 n_pages += request.has_controls
                 fault = self.recorder.fault_of(f"{int.from_bytes(request.id, 'big')} {request}")
-                directory.sendall(request.bytes)
+                directory.sendall(self.rewrite(request))
                 healthy = [Message(answers)]
                 while healthy[-1].kind not in (BIND_DONE, SEARCH_DONE):
                     healthy.append(Message(answers))
@@ -143,6 +144,9 @@ class LdapRelay(Listener):
                 connection.sendall(request.result(0) if is_lost else self._answer(request, healthy, fault))
                 if fault in ("cut-off connection", "dropped connection"):
                     return
+
+    def rewrite(self, request: Message) -> bytes:
+        return request.bytes
 
     @staticmethod
     def _answer(request: Message, healthy: list[Message], fault: str | None) -> bytes:
@@ -154,3 +158,17 @@ class LdapRelay(Listener):
     def close(self) -> None:
         super().close()
         self.recorder.is_closed.set()
+
+
+class UpnRelay(LdapRelay):
+    """A proxy that accepts name@domain as a bind name, for a directory without userPrincipalName."""
+
+    def __init__(self, directory: Slapd) -> None:
+        super().__init__(directory.url)
+
+    def rewrite(self, request: Message) -> bytes:
+        parts = list(_elements(request.body))
+        if request.kind != BIND or b"@" not in parts[1][1]:
+            return request.bytes
+        parts[1] = 4, Slapd.dn(parts[1][1].decode().partition("@")[0]).encode()
+        return _encode(0x30, _encode(2, request.id) + _encode(BIND, b"".join(_encode(*part) for part in parts)))

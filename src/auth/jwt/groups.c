@@ -2,6 +2,7 @@
 /* groups.c — finds a user's groups, in the role's groups_claim or at the endpoint that the token refers to. */
 #include "auth/jwt/jwt_private.h"
 #include "base/json.h"
+#include "core/engine/login_denial.h"
 
 static bool is_missing(const json_t *value)
 {
@@ -26,15 +27,17 @@ static int read_names(struct request *req, const char *claim, const json_t *valu
 
 /*
  * Handles a token without the groups claim. Many providers omit it for a user without groups, but a missing scope or a
- * misspelt claim name looks the same. So the groups count as incomplete, or as unknown if userinfo failed too.
+ * misspelt claim name looks the same. So the groups count as incomplete, or as unknown if userinfo failed too. Only an
+ * explicit require_groups=false accepts that, for providers whose userinfo always fails.
  */
 static int judge_missing_claim(struct request *req, const json_t *role, const char *claim,
                                const struct claim_sources *sources)
 {
     const char *reason = arena_printf(&req->arena, "\"%.128s\" claim not found in token", claim);
-    if (sources->userinfo_error != NULL)
-        return groups_unknown(req, arena_join(&req->arena, reason, ", and ", sources->userinfo_error, NULL));
-    return groups_incomplete(req, &req->auth.groups, json_flag(role, ROLE_REQUIRES_GROUPS, false), reason);
+    bool has_failed = sources->userinfo_error != NULL;
+    if (has_failed)
+        reason = arena_join(&req->arena, reason, ", and ", sources->userinfo_error, NULL);
+    return groups_incomplete(req, &req->auth.groups, json_flag(role, ROLE_REQUIRES_GROUPS, has_failed), reason);
 }
 
 /*
@@ -67,4 +70,35 @@ int jwt_find_groups(struct request *req, const json_t *config, const json_t *rol
         return judge_missing_claim(req, role, claim, sources);
     rc = read_names(req, claim, value, req->auth.groups.names);
     return rc == OK ? judge_present_claim(req, role, sources) : rc;
+}
+
+/* Returns why the login knows nothing about the user's groups, or NULL if it has looked them up. */
+static const char *why_unchecked(const json_t *role, const struct claim_sources *sources, const json_t *claims)
+{
+    const char *claim = json_str(role, "groups_claim", "");
+    if (claim[0] == '\0')
+        return "the role has no groups_claim";
+    return is_missing(claim_get(claims, claim)) ? sources->userinfo_error : NULL;
+}
+
+int jwt_check_group_denials(struct request *req, const json_t *role, const struct claim_sources *sources,
+                            const json_t *claims, const char *user)
+{
+    const char *reason = why_unchecked(role, sources, claims), *policy = NULL;
+    bool is_required = false;
+    int rc = reason != NULL ? login_find_group_denial(req, user, &policy) : OK;
+    if (rc != OK || policy == NULL)
+        return rc;
+    if ((rc = jwt_any_role_requires_groups(req, &is_required)) != OK)
+        return rc;
+    const char *problem = arena_printf(
+        &req->arena, "%s, and without groups the user loses the restrictions of policy \"%.128s\"", reason, policy);
+    if (is_required)
+        return groups_unknown(req, arena_join(&req->arena, problem, ". Log in with a role that requires groups", NULL));
+    login_log_unknown(req, problem);
+    reply_warn(req,
+               "%s. An administrator can refuse such logins with " REQUIRE_GROUPS "=true in a role that has a "
+               "groups_claim.",
+               problem);
+    return OK;
 }

@@ -44,8 +44,7 @@ static const struct field role_fields[] = {
     {"groups_claim", FIELD_STRING, "The claim that contains the user's groups."},
     {REQUIRE_GROUPS, FIELD_BOOL,
      "Whether to refuse a login without groups_claim, as policies that deny need. Otherwise the user is in no group, "
-     "and "
-     "gets a warning. Default: false; true for an imported role."},
+     "and gets a warning. Default: false, unless userinfo has failed too; true for an imported role."},
     {"bound_audiences", FIELD_LIST, "The accepted audiences: aud must contain one of them."},
     {"bound_subject", FIELD_STRING, "The value that sub must have."},
     {"bound_claims", FIELD_MAP, "The values that other claims must have: one value, or a list of accepted ones."},

@@ -93,6 +93,16 @@ static void grant(struct request *req, const char *role_name, const json_t *role
     req->auth.internal = json_pack("{s:s, s:O}", "role", role_name, "claims", claims);
 }
 
+/* The last login's values are not kept: a user could then hold on to a templated grant by making userinfo fail. */
+static void warn_of_missing_metadata(struct request *req, const json_t *role, const struct claim_sources *sources,
+                                     const json_t *metadata)
+{
+    if (sources->userinfo_error != NULL &&
+        json_object_size(metadata) < json_object_size(json_map_at(role, "claim_mappings")))
+        reply_warn(req, "metadata may be missing, also for the user's earlier tokens, until the next login: %s",
+                   sources->userinfo_error);
+}
+
 int jwt_admit(struct request *req, const json_t *config, const char *role_name, const json_t *role,
               const struct claim_sources *sources, json_t *claims)
 {
@@ -104,10 +114,14 @@ int jwt_admit(struct request *req, const json_t *config, const char *role_name, 
     if (rc == OK)
         rc = claims_check_bound(req, role, claims);
     if (rc == OK)
-        rc = claims_metadata(req, role, claims, &metadata);
+        rc = jwt_check_group_denials(req, role, sources, claims, user);
     if (rc == OK)
-        grant(req, role_name, role, user, claims, metadata);
-    return rc;
+        rc = claims_metadata(req, role, claims, &metadata);
+    if (rc != OK)
+        return rc;
+    warn_of_missing_metadata(req, role, sources, metadata);
+    grant(req, role_name, role, user, claims, metadata);
+    return OK;
 }
 
 int jwt_login(struct request *req)

@@ -40,6 +40,22 @@ bool jwt_role_is_device(const json_t *role)
     return json_str_is(role, "role_type", "oidc") && json_str_is(role, "callback_mode", "device");
 }
 
+int jwt_any_role_requires_groups(struct request *req, bool *ret_requires)
+{
+    json_t *names, *role;
+    int rc = mount_list(req, jwt_role_records.dir, &names);
+    if (rc != OK)
+        return rc;
+    request_own(req, names);
+    *ret_requires = false;
+    for (size_t i = 0; !*ret_requires && i < json_array_size(names); i++) {
+        if ((rc = jwt_role_load(req, json_string_value(json_array_get(names, i)), &role)) != OK)
+            return rc;
+        *ret_requires = json_str(role, "groups_claim", "")[0] != '\0' && json_flag(role, ROLE_REQUIRES_GROUPS, false);
+    }
+    return OK;
+}
+
 /* ---- Checking ---- */
 
 /* As given, or else as stored; the default if that is empty. */
@@ -186,8 +202,20 @@ static void note_rebinding(json_t *role, const json_t *before)
 
 /* ---- Requests ---- */
 
-static int take_require_groups(struct request *req, json_t *role)
+static bool repeats_field(const struct request *req, const char *name, const json_t *stored)
 {
+    return json_equal(json_object_get(req->fields, name), stored);
+}
+
+/*
+ * A read shows an imported role's flag as require_groups=true. Written back with its groups_claim, that changes
+ * nothing. Written without it, it is the administrator's own choice, and makes the role require userinfo too.
+ */
+static int take_require_groups(struct request *req, json_t *role, const json_t *before)
+{
+    if (repeats_field(req, "groups_claim", json_object_get(before, "groups_claim")) &&
+        repeats_field(req, REQUIRE_GROUPS, json_object_get(before, ROLE_REQUIRES_GROUPS)))
+        return OK;
     if (import_is_caller(req) || field_given(req, REQUIRE_GROUPS))
         json_object_set_new(role, ROLE_REQUIRES_GROUPS, json_boolean(field_bool(req, REQUIRE_GROUPS, true)));
     if (!import_is_caller(req) && field_given(req, REQUIRE_GROUPS))
@@ -224,7 +252,7 @@ int jwt_role_write(struct request *req)
     if (rc == OK)
         rc = check_bounds(req, role);
     if (rc == OK)
-        rc = take_require_groups(req, role);
+        rc = take_require_groups(req, role, before);
     note_rebinding(role, before);
     return rc == OK ? record_save(req, &jwt_role_records, name, role) : rc;
 }

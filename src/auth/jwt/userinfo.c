@@ -43,10 +43,20 @@ static int parse_plain(struct request *req, const struct buf *body, json_t **ret
     return OK;
 }
 
+/* Section 5.3.2 only recommends an audience, so a response without one is accepted. */
+static bool is_for_client(struct request *req, const json_t *config, const json_t *info)
+{
+    json_t *audiences = claim_list(json_object_get(info, "aud"));
+    request_own(req, audiences);
+    return json_array_size(audiences) == 0 || json_list_has(audiences, json_str(config, "oidc_client_id", ""));
+}
+
 static int parse_signed(struct request *req, const json_t *config, struct buf *body, json_t **ret_info, struct err *err)
 {
     const char *text = buf_str(body);
     int rc = jwt_verify_signature(req, config, arena_strndup(&req->arena, text, strcspn(text, " \r\n")), ret_info, err);
+    if (rc == OK && !is_for_client(req, config, *ret_info))
+        return err_set(err, ERR_UPSTREAM, "its response is signed for another client (aud)");
     return rc == ERR_DENIED ? err_set(err, ERR_UPSTREAM, "its response is not signed by one of the provider's keys")
                             : rc;
 }

@@ -251,10 +251,30 @@ static int own_entry_search(struct request *req, const json_t *config, const str
 }
 
 /*
+ * For a directory that binds name@domain but has no such userPrincipalName. Users may be able to write another's name
+ * into the attribute that userfilter compares, so a bind must prove that the entry is theirs, as with discoverdn.
+ */
+static int find_by_filter_alone(struct request *req, const json_t *config, const char *password,
+                                const struct person *person, const json_t **ret_entry, struct err *err)
+{
+    const char *filter = ldap_user_filter(config);
+    struct search search = {.base = json_str(config, "userdn", "")};
+    if (strstr(filter, ".Username") == NULL || strcmp(filter, USUAL_FILTER) == 0)
+        return OK;
+    int rc = filter_for(req, config, filter, person, &search.filter, err);
+    if (rc == OK)
+        rc = find_only_entry(req, person, &search, ret_entry, err);
+    if (rc != OK || *ret_entry == NULL)
+        return rc;
+    return directory_bind(person->directory, json_str(*ret_entry, "dn", ""), password, err);
+}
+
+/*
  * Where nobody has looked for the user, they look for their own entry: to apply userfilter, and with upndomain to learn
  * their DN. ERR_DENIED without a message unless exactly one entry matches.
  */
-static int confirm_entry(struct request *req, const json_t *config, struct person *person, struct err *err)
+static int confirm_entry(struct request *req, const json_t *config, const char *password, struct person *person,
+                         struct err *err)
 {
     bool has_domain = json_str(config, "upndomain", "")[0] != '\0';
     const json_t *entry = NULL;
@@ -265,9 +285,12 @@ static int confirm_entry(struct request *req, const json_t *config, struct perso
     if (rc == OK)
         rc = find_only_entry(req, person, &search, &entry, err);
     if (rc == OK && entry == NULL && has_domain)
+        rc = find_by_filter_alone(req, config, password, person, &entry, err);
+    if (rc == OK && entry == NULL && has_domain)
         log_info("auth",
                  "%s refused a user with the right password: not exactly one entry below userdn has that "
-                 "userPrincipalName and matches userfilter; see enable_samaccountname_login",
+                 "userPrincipalName and matches userfilter; set enable_samaccountname_login, or a userfilter "
+                 "that finds users by another attribute",
                  req->mount->accessor);
     if (entry != NULL && has_domain)
         person->dn = json_str(entry, "dn", "");
@@ -298,7 +321,7 @@ static int check_password(struct request *req, const json_t *config, const char 
     int rc = directory_bind(person->directory, exists ? person->dn : dn_of_nobody(req, config), password, err);
     if (rc == OK && !(exists && is_spelt(req, config, person)))
         rc = ERR_DENIED;
-    return rc == OK ? confirm_entry(req, config, person, err) : rc;
+    return rc == OK ? confirm_entry(req, config, password, person, err) : rc;
 }
 
 int person_find(struct request *req, const json_t *config, const char *typed, struct person *ret)

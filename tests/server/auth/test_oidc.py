@@ -292,6 +292,23 @@ def test_userinfo_that_somebody_else_has_signed_gives_no_groups(server, root, mo
         assert answer_of(server, mount, liar).status == status
 
 
+def test_userinfo_that_is_signed_for_another_client_gives_no_groups(server, root, mount, liar):
+    make_role(root, mount, groups_claim="groups")
+    for audience, status in ((CLIENT_ID, 200), (["other", CLIENT_ID], 200), (None, 200), ("other", 400), (["other"], 400), (f"{CLIENT_ID}2", 400)):
+        token = signed(liar.key, groups=["a"], aud=audience).encode()
+        liar.service.answers["/info"] = lambda _, token=token: (200, token, {"Content-Type": "application/jwt"})
+        assert answer_of(server, mount, liar).status == status
+
+
+def test_a_failed_userinfo_warns_only_if_mapped_metadata_is_missing(server, root, mount, liar):
+    make_role(root, mount, claim_mappings={"team": "team"})
+    assert not answer_of(server, mount, liar).ok(200).warnings
+    liar.service.answers["/info"] = lambda _: (500, {})
+    assert "metadata may be missing" in answer_of(server, mount, liar).ok(200).warnings[0]
+    liar.claims = {"team": "a"}
+    assert not answer_of(server, mount, liar).ok(200).warnings
+
+
 def test_a_redirect_of_userinfo_takes_the_access_token_to_no_other_host(server, root, mount, liar):
     seen = []
     with Service({"/info": lambda request: (seen.append(request.headers["Authorization"]), (401, {}))[1]}, host="127.0.0.2") as other:
