@@ -1012,6 +1012,12 @@
   request: ["POST ssh/config/issuers", "DELETE ssh/issuer/*"]
   in: [ssh]
 
+- why: The reply tells when the certificate expires, as that of pki does, so that the audit log has the time.
+  at: data.expiration
+  request: ["POST ssh/sign/*", "POST ssh/issue/*"]
+  bao: "(nothing)"
+  in: [ssh]
+
 # ---- totp ----
 
 - why: OpenBao leaves '&' in a query as it is, which ends the issuer's name there.

@@ -53,6 +53,7 @@ extern const struct upgrade_rule upgrade_login_rules[];
 extern const struct upgrade_rule upgrade_database_rules[];
 extern const struct upgrade_rule upgrade_aws_rules[];
 extern const struct upgrade_rule upgrade_engine_rules[];
+extern const struct upgrade_rule upgrade_ssh_rules[];
 extern const struct upgrade_rule upgrade_command_rules[];
 extern const struct upgrade_rule upgrade_server_rules[];
 

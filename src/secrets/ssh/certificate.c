@@ -134,7 +134,7 @@ static const char *certificate_name(struct request *req, const char *format)
 static void put_body(struct request *req, const struct ssh_order *order, uint64_t serial, struct buf *certificate)
 {
     unsigned char nonce[NONCE_SIZE];
-    int64_t now_s = request_clock_s(req);
+    int64_t now_s = order->expires_s - order->ttl_s;
     random_bytes(nonce, sizeof nonce);
     put_text(certificate, certificate_name(req, order->key.format->name));
     buf_put_block(certificate, nonce, sizeof nonce);
@@ -144,7 +144,7 @@ static void put_body(struct request *req, const struct ssh_order *order, uint64_
     put_text(certificate, order->key_id);
     put_principals(certificate, order->principals);
     buf_put_u64(certificate, (uint64_t)(now_s - json_int(order->role, "not_before_duration", 0)));
-    buf_put_u64(certificate, (uint64_t)(now_s + order->ttl_s));
+    buf_put_u64(certificate, (uint64_t)order->expires_s);
     put_options(certificate, order->critical_options);
     put_options(certificate, order->extensions);
     put_text(certificate, ""); /* reserved */

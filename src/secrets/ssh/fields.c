@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* fields.c — the parameters of all paths. */
+#include "core/engine/lease.h"
 #include "secrets/ssh/ssh_private.h"
 
 const struct field ssh_role_fields[] = {
@@ -19,6 +20,9 @@ const struct field ssh_role_fields[] = {
      .choices = "rsa-sha2-256 rsa-sha2-512 ssh-rsa"},
     {"ttl", FIELD_DURATION, "Default lifetime of certificates; 0 for the mount's default (ca)."},
     {"max_ttl", FIELD_DURATION, "Maximum lifetime of certificates; 0 for the mount's maximum (ca)."},
+    {"generate_lease", FIELD_BOOL,
+     "Give each certificate a lease; if that ends early, the certificate is listed in krl (ca)."},
+    OUTLIVES_TOKEN_FIELD,
     {"not_before_duration", FIELD_DURATION,
      "How far to backdate the start of certificates, to allow for clock differences; default 30s (ca)."},
     {"allow_user_certificates", FIELD_BOOL, "Allow user certificates (ca)."},

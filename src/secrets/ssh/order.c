@@ -234,6 +234,7 @@ static int take_ttl(struct request *req, struct ssh_order *order)
         return fail(req, ERR_INVALID, "ttl is larger than maximum allowed %lld", (long long)max_s);
     if (order->ttl_s > max_s)
         order->ttl_s = max_s;
+    order->expires_s = request_clock_s(req) + order->ttl_s;
     return OK;
 }
 

@@ -43,13 +43,25 @@ json_t *ssh_names(struct request *req, const char *text)
 
 /* ---- Requests ---- */
 
-static int keep_requirements(struct request *req, json_t *role)
+static const char *const lease_fields[] = {"generate_lease", "outlives_token", NULL};
+
+/* Copies these members from the role that is being replaced, if there is one. */
+static int keep_members(struct request *req, const char *const *names, json_t *role)
 {
     json_t *before;
     int rc = ssh_role_load(req, capture(req, "role"), &before);
-    if (rc == OK && json_object_get(before, ROLE_REQUIRES) != NULL)
-        json_object_set(role, ROLE_REQUIRES, json_object_get(before, ROLE_REQUIRES));
+    for (; rc == OK && *names != NULL; names++)
+        if (json_object_get(before, *names) != NULL)
+            json_object_set(role, *names, json_object_get(before, *names));
     return rc == ERR_NOTFOUND ? OK : rc;
+}
+
+/* Terraform cannot send these fields, so replacing a role keeps them: otherwise it would stop giving leases. */
+static int take_lease_fields(struct request *req, json_t *role)
+{
+    int rc = keep_members(req, lease_fields, role);
+    optional_fields_into(req, lease_fields, role);
+    return rc == OK ? ssh_role_check_lease(req, role) : rc;
 }
 
 static int store(struct request *req)
@@ -67,8 +79,12 @@ static int store(struct request *req)
     fields_into(req, role);
     json_object_set_new(role, "key_type", json_string(type));
     int rc = is_otp ? ssh_role_check_otp(req, role) : ssh_role_check_ca(req, role);
+    if (rc == OK && !is_otp)
+        rc = take_lease_fields(req, role);
+    if (is_otp && field_bool(req, "outlives_token", false))
+        reply_warn(req, "outlives_token has no effect on one-time passwords");
     if (rc == OK)
-        rc = keep_requirements(req, role);
+        rc = keep_members(req, PARAMETERS(ROLE_REQUIRES), role);
     return rc == OK ? record_save(req, &role_records, capture(req, "role"), role) : rc;
 }
 

@@ -6,8 +6,10 @@
 #include <string.h>
 
 #include "base/cidr.h"
+#include "base/format.h"
 #include "base/str.h"
 #include "core/engine/field.h"
+#include "core/engine/lease.h"
 #include "secrets/ssh/ssh_private.h"
 
 static int check_key_types(struct request *req, const json_t *lengths)
@@ -110,6 +112,33 @@ int ssh_role_check_ca(struct request *req, json_t *role)
         rc = warn_of_issuer(req, role);
     warn_of_defaults(req, role);
     return rc;
+}
+
+/* An older leader would sign without a lease, and report a revocation that lists nothing. */
+static int check_lease_field(struct request *req, json_t *role, const char *name)
+{
+    if (json_flag(role, name, false))
+        return request_require_format(req, FORMAT_2_6, name);
+    json_object_del(role, name);
+    return OK;
+}
+
+int ssh_role_check_lease(struct request *req, json_t *role)
+{
+    int rc = check_lease_field(req, role, "generate_lease");
+    if (rc == OK)
+        rc = check_lease_field(req, role, "outlives_token");
+    if (rc != OK)
+        return rc;
+    if (!json_flag(role, "generate_lease", false)) {
+        if (json_flag(role, "outlives_token", false))
+            reply_warn(req, "outlives_token has no effect without generate_lease");
+        return OK;
+    }
+    if (json_flag(role, "allow_host_certificates", false))
+        reply_warn(req, "a leased host certificate is revoked with whoever requested it: let each host sign with its "
+                        "own login, and set outlives_token");
+    return lease_check_outlives_token(req, role, "max_ttl");
 }
 
 static int check_blocks(struct request *req, const json_t *role, const char *name)

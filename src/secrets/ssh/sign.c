@@ -7,35 +7,51 @@
 #include "core/engine/mount_keys.h"
 #include "secrets/ssh/ssh_private.h"
 
+static uint64_t new_serial(const struct ssh_order *order)
+{
+    uint64_t serial;
+    if (json_flag(order->role, "generate_lease", false))
+        return ssh_leased_serial(order->expires_s);
+    random_bytes(&serial, sizeof serial);
+    return serial;
+}
+
+/* ret_line is a new reference. */
+static int sign_with(struct request *req, const json_t *issuer, const struct ssh_order *order, uint64_t serial,
+                     json_t **ret_line)
+{
+    EVP_PKEY *signer = key_cache_key(mount_key_owner(req), ssh_private_open, json_str(issuer, "private_key", ""));
+    if (signer == NULL)
+        return fail(req, ERR_CORRUPT, "the key of issuer %s is damaged", json_str(issuer, "id", ""));
+    int rc = EVP_PKEY_is_a(signer, "RSA") ? request_takes_time(req) : OK;
+    if (rc == OK)
+        rc = ssh_certificate(req, order, signer, serial, ret_line);
+    EVP_PKEY_free(signer);
+    return rc;
+}
+
 /* private: of a key that was made here; or NULL. Takes over the reference. */
 static int sign(struct request *req, const json_t *role, const struct ssh_key *key, json_t *private)
 {
     struct ssh_order order = {.role = role, .key = *key};
-    json_t *issuer, *line;
-    uint64_t serial;
+    json_t *issuer, *line = NULL;
     request_own(req, private);
-    random_bytes(&serial, sizeof serial);
     int rc = ssh_order_take(req, &order);
     if (rc == OK)
         rc = item_find(req, &ssh_issuers, json_str(role, "issuer_ref", "default"), &issuer);
     if (rc != OK)
         return rc;
-    EVP_PKEY *signer = key_cache_key(mount_key_owner(req), ssh_private_open, json_str(issuer, "private_key", ""));
-    if (signer == NULL)
-        return fail(req, ERR_CORRUPT, "the key of issuer %s is damaged", json_str(issuer, "id", ""));
-    rc = EVP_PKEY_is_a(signer, "RSA") ? request_takes_time(req) : OK;
-    if (rc == OK)
-        rc = ssh_certificate(req, &order, signer, serial, &line);
-    EVP_PKEY_free(signer);
+    uint64_t serial = new_serial(&order);
+    rc = sign_with(req, issuer, &order, serial, &line);
+    request_own(req, line);
+    if (rc == OK && json_flag(role, "generate_lease", false))
+        rc = ssh_certificate_lease(req, &order, serial);
     if (rc != OK)
         return rc;
-    json_t *data = json_pack("{s:o, s:o, s:O}", "serial_number", json_sprintf("%" PRIx64, serial), "signed_key", line,
-                             "issuer_id", json_object_get(issuer, "id"));
-    if (private != NULL) {
-        json_object_set(data, "private_key", private);
-        json_object_set_new(data, "private_key_type", json_string(field_str(req, "key_type", "rsa")));
-    }
-    reply_data(req, data);
+    reply_data(req, json_pack("{s:o, s:O, s:O, s:I, s:O*, s:s*}", "serial_number", json_sprintf("%" PRIx64, serial),
+                              "signed_key", line, "issuer_id", json_object_get(issuer, "id"), "expiration",
+                              (json_int_t)order.expires_s, "private_key", private, "private_key_type",
+                              private != NULL ? field_str(req, "key_type", "rsa") : NULL));
     return OK;
 }
 

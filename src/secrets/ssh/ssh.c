@@ -2,6 +2,7 @@
 /* ssh.c — the map of the ssh engine. */
 #include "secrets/ssh/ssh.h"
 
+#include "core/engine/revoke.h"
 #include "secrets/ssh/ssh_private.h"
 
 static const struct route routes[] = {
@@ -37,6 +38,8 @@ static const struct route routes[] = {
      NULL, NULL},
     {"issuer/:issuer_ref/public_key", OP_READ, ssh_issuer_public, ROUTE_UNAUTH,
      "Read an issuer's public key, as plain text.", NULL, NULL},
+    {"krl", OP_READ, ssh_krl_read, ROUTE_UNAUTH,
+     "Read the revoked certificates of all issuers, as an OpenSSH key revocation list (KRL).", NULL, NULL},
 
     /* Passwords. */
     {"creds/@role", OP_UPDATE, ssh_otp_make, 0, "Create a one-time password for a host.", ssh_creds_fields, NULL},
@@ -58,12 +61,21 @@ static const struct unsupported unsupported[] = {
     {0},
 };
 
+static struct revoke_result revoke(struct request *req, const struct ended_lease *lease)
+{
+    bool is_certificate = json_object_get(lease->data, SERIAL_HEX) != NULL;
+    return is_certificate ? ssh_certificate_revoke(req, lease) : ssh_otp_revoke(req, lease);
+}
+
 const struct engine ssh_engine = {
     .type = "ssh",
     .kind = ENGINE_SECRET,
     .description = "SSH certificates and one-time passwords",
     .routes = routes,
-    .revoke = ssh_otp_revoke,
+    .revoke = revoke,
+    .revoke_warnings = ssh_certificate_warn,
+    .credential_names = PARAMETERS(SERIAL_HEX, SERIAL_DECIMAL),
+    .tidy = ssh_krl_tidy,
     .no_leases_by_renew = true,
     .import = &ssh_importer,
     .unsupported = unsupported,

@@ -10,6 +10,7 @@
  *   issuers/<id>        {"id", "name", "public_key", "private_key"}
  *   config/issuers      {"default"}
  *   config/zeroaddress  {"roles"}: those whose passwords are good for any host
+ *   revoked/<serial>    true: a certificate whose lease has ended early; see revocation.c
  *   otp/<hash>          {"username", "ip", "role_name"}: of a password that nobody has used yet
  */
 #ifndef COFFER_SECRETS_SSH_PRIVATE_H
@@ -78,6 +79,8 @@ json_t *ssh_names(struct request *req, const char *text);
 /* role_check.c: settle what may be left out. ERR_INVALID, said. */
 int ssh_role_check_ca(struct request *req, json_t *role) MUST_CHECK;
 int ssh_role_check_otp(struct request *req, json_t *role) MUST_CHECK;
+/* Leaves generate_lease and outlives_token in the role only if they are true. */
+int ssh_role_check_lease(struct request *req, json_t *role) MUST_CHECK;
 
 /* ---- order.c, certificate.c ---- */
 
@@ -98,7 +101,7 @@ struct ssh_order {
     const char *key_id;
     const json_t *principals;                    /* who, or which hosts: an array */
     const json_t *critical_options, *extensions; /* name → text */
-    int64_t ttl_s;
+    int64_t ttl_s, expires_s;                    /* the latter by the wall clock */
 };
 
 /* Fills in what the request wants, by role and key. ERR_INVALID, said, when the role does not allow it. */
@@ -109,6 +112,20 @@ int ssh_order_check_key(struct request *req, const json_t *role, const struct ss
 /* Signs it with an issuer's key. ret_line: for a file beside the private key; a new reference. */
 int ssh_certificate(struct request *req, const struct ssh_order *order, EVP_PKEY *signer, uint64_t serial,
                     json_t **ret_line) MUST_CHECK;
+
+/* ---- revocation.c ---- */
+
+/* The members of a certificate's lease that hold its serial: as the API shows it, and as OpenSSH does. */
+#define SERIAL_HEX     "serial_number"
+#define SERIAL_DECIMAL "serial_decimal"
+
+/* A new serial for a certificate that gets a lease. */
+uint64_t ssh_leased_serial(int64_t expires_s);
+int ssh_certificate_lease(struct request *req, const struct ssh_order *order, uint64_t serial) MUST_CHECK;
+/* The engine's revoke() for a certificate, and its revoke_warnings() and tidy(). */
+struct revoke_result ssh_certificate_revoke(struct request *req, const struct ended_lease *lease);
+void ssh_certificate_warn(struct request *req, const struct ended_lease *lease);
+int ssh_krl_tidy(struct request *req);
 
 /* ---- The handlers, by file ---- */
 
@@ -129,6 +146,8 @@ int ssh_default_write(struct request *req);
 
 int ssh_sign(struct request *req);
 int ssh_issue(struct request *req);
+
+int ssh_krl_read(struct request *req);
 
 int ssh_otp_make(struct request *req);
 int ssh_otp_verify(struct request *req);
