@@ -115,9 +115,9 @@ json_t *import_own_policies(const json_t *token)
 
 static int call_route(struct request *req, const char *path)
 {
-    int rc = router_match(request_routes(req), path, OP_UPDATE, &req->route, &req->captures);
     req->operation = OP_UPDATE;
     req->mount_relative = path;
+    int rc = router_route(req, OP_UPDATE);
     req->path = arena_join(&req->arena, req->mount->path, path, NULL);
     if (rc == OK)
         rc = field_convert(req);

@@ -25,8 +25,7 @@ const struct field sys_audit_hash_fields[] = {
 
 static const char *device_path(struct request *req)
 {
-    const char *path = capture(req, "path");
-    return path[strlen(path) - 1] == '/' ? path : arena_printf(&req->arena, "%s/", path);
+    return arena_join(&req->arena, capture(req, "path"), "/", NULL);
 }
 
 int sys_audit_list(struct request *req)

@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "base/json.h"
+#include "core/engine/router.h"
 #include "core/records/audit/audit.h"
 #include "core/engine/request.h"
 #include "sys/handlers.h"
@@ -26,20 +27,16 @@ int sys_audit_headers_list(struct request *req)
 /* Answers by the name as it was asked for; kept are names in lower case. */
 int sys_audit_header_read(struct request *req)
 {
-    const char *asked = capture(req, "header"), *name;
-    json_t *rules, *rule;
+    json_t *rules;
     int rc = audit_headers_load(req, &rules);
     if (rc != OK)
         return rc;
     request_own(req, rules);
-    json_object_foreach(rules, name, rule)
-    {
-        if (strcasecmp(name, asked) != 0)
-            continue;
-        reply_data(req, json_pack("{s:O}", asked, rule));
-        return OK;
-    }
-    return fail(req, ERR_INVALID, "Could not find header in config");
+    json_t *rule = json_object_get(rules, capture(req, "header"));
+    if (rule == NULL)
+        return fail(req, ERR_INVALID, "Could not find header in config");
+    reply_data(req, json_pack("{s:O}", capture_as_sent(req, "header"), rule));
+    return OK;
 }
 
 int sys_audit_header_write(struct request *req)

@@ -81,11 +81,7 @@ int sys_auth_list(struct request *req)
 /* The captured path with one '/' at its end. */
 static const char *mount_path(struct request *req)
 {
-    char *path = arena_strdup(&req->arena, capture(req, "path"));
-    size_t len = strlen(path);
-    while (len > 0 && path[len - 1] == '/')
-        path[--len] = '\0';
-    return arena_printf(&req->arena, "%s/", path);
+    return arena_join(&req->arena, capture(req, "path"), "/", NULL);
 }
 
 static const struct mount *find_exact(struct request *req, enum engine_kind kind, const char *path)

@@ -103,8 +103,6 @@ int sys_ui_namespaces(struct request *req)
 static int name_of(struct request *req, const char **ret_name)
 {
     const char *name = capture(req, "path");
-    size_t len = strlen(name);
-    name = arena_strndup(&req->arena, name, len - (name[len - 1] == '/'));
     if (strchr(name, '/') != NULL)
         return fail(req, ERR_INVALID, "namespace name cannot contain /");
     if (namespace_is_reserved(name))
@@ -243,9 +241,7 @@ int sys_namespaces_delete(struct request *req)
 static const char *locked_path(struct request *req)
 {
     const char *path = capture(req, "path");
-    if (path == NULL || path[0] == '\0')
-        return "";
-    return path[strlen(path) - 1] == '/' ? path : arena_join(&req->arena, path, "/", NULL);
+    return path != NULL ? arena_join(&req->arena, path, "/", NULL) : "";
 }
 
 int sys_namespaces_lock(struct request *req)

@@ -132,16 +132,10 @@ int sys_policies_detailed_list(struct request *req)
 
 /* ---- One ---- */
 
-/* Names are the same in any case of letters. */
-static const char *name_of(struct request *req)
-{
-    return arena_lower(&req->arena, capture(req, "name"));
-}
-
 static int read_as(struct request *req, const char *text_name)
 {
     struct policy_record record;
-    int rc = policy_read(req, name_of(req), &record);
+    int rc = policy_read(req, capture(req, "name"), &record);
     if (rc == OK)
         reply_data(req, describe(&record, text_name));
     return rc;
@@ -219,7 +213,7 @@ static int change(struct request *req, struct policy_record *record, const int64
 
 int sys_policy_write(struct request *req)
 {
-    struct policy_record record = {.name = name_of(req)};
+    struct policy_record record = {.name = capture(req, "name")};
     record.text = field_str(req, "policy", field_str(req, "rules", ""));
     if (record.text[0] != '\0' && !field_given(req, "policy"))
         reply_warn(req, "'rules' is deprecated, please use 'policy' instead");
@@ -229,7 +223,7 @@ int sys_policy_write(struct request *req)
 int sys_policies_acl_patch(struct request *req)
 {
     struct policy_record record;
-    int rc = policy_read(req, name_of(req), &record);
+    int rc = policy_read(req, capture(req, "name"), &record);
     if (rc == ERR_NOTFOUND)
         return fail(req, ERR_INVALID, "policy not found");
     if (rc != OK)
@@ -244,7 +238,7 @@ int sys_policies_acl_patch(struct request *req)
 
 int sys_policy_delete(struct request *req)
 {
-    const char *name = name_of(req);
+    const char *name = capture(req, "name");
     bool exists = policy_exists(req, name);
     int rc = policy_delete(req, name);
     return exists ? event_if_ok(req, rc, "policy/delete", "policies/acl/", name) : rc;

@@ -22,46 +22,27 @@
 #define TAKES_SHARE (ROUTE_BLOCKS | ROUTE_NO_HOLD)
 
 /* Another key in new shares, and a root token: with a token, or without where the listener is configured so. */
-#define REKEY_ROUTES(base, flags)                                                                                      \
-    {base "/init", OP_READ, sys_rekey_status, (flags) | ROUTE_BLOCKS, "Read the progress of a rekey.", NULL, NULL},    \
-        {base "/init", OP_UPDATE, sys_rekey_init, (flags) | ROUTE_BLOCKS, "Start a rekey.", sys_rekey_fields, NULL},   \
-        {base "/init", OP_DELETE, sys_rekey_cancel, (flags), "Cancel a rekey.", sys_rekey_fields, NULL},               \
-        {base "/update",                                                                                               \
-         OP_UPDATE,                                                                                                    \
-         sys_rekey_update,                                                                                             \
-         (flags) | ROUTE_BLOCKS | ROUTE_FINAL,                                                                         \
-         "Enter a share of the current key.",                                                                          \
-         sys_share_fields,                                                                                             \
-         NULL},                                                                                                        \
-        {base "/verify",                                                                                               \
-         OP_READ,                                                                                                      \
-         sys_rekey_verify_status,                                                                                      \
-         (flags),                                                                                                      \
-         "Read the progress of verifying the new key shares.",                                                         \
-         NULL,                                                                                                         \
-         NULL},                                                                                                        \
-        {base "/verify",                                                                                               \
-         OP_UPDATE,                                                                                                    \
-         sys_rekey_verify_update,                                                                                      \
-         (flags) | TAKES_SHARE,                                                                                        \
-         "Enter a share of the new key to verify it.",                                                                 \
-         sys_share_fields,                                                                                             \
-         NULL},                                                                                                        \
-    {                                                                                                                  \
-        base "/verify", OP_DELETE, sys_rekey_verify_restart, (flags),                                                  \
-            "Restart the verification of the new key shares.", NULL, NULL                                              \
-    }
-#define BACKUP_ROUTES(path, flags)                                                                                     \
-    {path,                                                                                                             \
-     OP_READ,                                                                                                          \
-     sys_rekey_backup_read,                                                                                            \
-     (flags) | ROUTE_SUDO | ROUTE_INJECT,                                                                              \
-     "Read the stored key shares, which are PGP-encrypted.",                                                           \
-     NULL,                                                                                                             \
-     NULL},                                                                                                            \
-    {                                                                                                                  \
-        path, OP_DELETE, sys_rekey_backup_delete, (flags) | ROUTE_SUDO, "Delete the stored key shares.", NULL, NULL    \
-    }
+/* clang-format off */
+#define REKEY_ROUTES(base, key, flags)                                                                                 \
+    {base "/init", OP_READ, sys_rekey_status, (flags) | ROUTE_BLOCKS, "Read the progress of a rekey.", NULL,           \
+     .variant = (key)},                                                                                                \
+    {base "/init", OP_UPDATE, sys_rekey_init, (flags) | ROUTE_BLOCKS, "Start a rekey.", sys_rekey_fields,              \
+     .variant = (key)},                                                                                                \
+    {base "/init", OP_DELETE, sys_rekey_cancel, (flags), "Cancel a rekey.", sys_rekey_fields, .variant = (key)},       \
+    {base "/update", OP_UPDATE, sys_rekey_update, (flags) | ROUTE_BLOCKS | ROUTE_FINAL,                                \
+     "Enter a share of the current key.", sys_share_fields, .variant = (key)},                                         \
+    {base "/verify", OP_READ, sys_rekey_verify_status, (flags),                                                        \
+     "Read the progress of verifying the new key shares.", NULL, .variant = (key)},                                    \
+    {base "/verify", OP_UPDATE, sys_rekey_verify_update, (flags) | TAKES_SHARE,                                        \
+     "Enter a share of the new key to verify it.", sys_share_fields, .variant = (key)},                                \
+    {base "/verify", OP_DELETE, sys_rekey_verify_restart, (flags),                                                     \
+     "Restart the verification of the new key shares.", NULL, .variant = (key)}
+#define BACKUP_ROUTES(path, key, flags)                                                                                \
+    {path, OP_READ, sys_rekey_backup_read, (flags) | ROUTE_SUDO | ROUTE_INJECT,                                        \
+     "Read the stored key shares, which are PGP-encrypted.", NULL, .variant = (key)},                                  \
+    {path, OP_DELETE, sys_rekey_backup_delete, (flags) | ROUTE_SUDO, "Delete the stored key shares.", NULL,            \
+     .variant = (key)}
+/* clang-format on */
 #define ROOT_TOKEN_ROUTES(path, flags)                                                                                 \
     {path, OP_READ, root_token_status, (flags) | ROUTE_BLOCKS, "Read the progress of generating a root token.",        \
      NULL, NULL},                                                                                                      \
@@ -131,16 +112,16 @@ static const struct route routes[] = {
      "Not supported: records refer to each other, so they cannot be deleted one by one.", sys_raw_write_fields, NULL},
     {"key-status", OP_READ, sys_key_status, ROUTE_NAMESPACED | ROUTE_INJECT,
      "Read the current encryption key's term, installation time and number of encryptions.", NULL, NULL},
-    REKEY_ROUTES("rekey", OPEN_REKEY),
-    REKEY_ROUTES("rekey-recovery-key", OPEN_REKEY),
-    REKEY_ROUTES("rotate/root", ROUTE_NAMESPACED),
-    REKEY_ROUTES("rotate/recovery", ROUTE_NAMESPACED),
+    REKEY_ROUTES("rekey", "root", OPEN_REKEY),
+    REKEY_ROUTES("rekey-recovery-key", "recovery", OPEN_REKEY),
+    REKEY_ROUTES("rotate/root", "root", ROUTE_NAMESPACED),
+    REKEY_ROUTES("rotate/recovery", "recovery", ROUTE_NAMESPACED),
     {"rekey-recovery-key/accept", OP_UPDATE, seal_accept_recovery, ROUTE_SUDO,
      "Accept a recovery key that was replaced while a node with an older version led.", NULL, NULL},
-    BACKUP_ROUTES("rekey/backup", 0),
-    BACKUP_ROUTES("rekey/recovery-key-backup", 0),
-    BACKUP_ROUTES("rotate/root/backup", ROUTE_NAMESPACED),
-    BACKUP_ROUTES("rotate/recovery/backup", ROUTE_NAMESPACED),
+    BACKUP_ROUTES("rekey/backup", "root", 0),
+    BACKUP_ROUTES("rekey/recovery-key-backup", "recovery", 0),
+    BACKUP_ROUTES("rotate/root/backup", "root", ROUTE_NAMESPACED),
+    BACKUP_ROUTES("rotate/recovery/backup", "recovery", ROUTE_NAMESPACED),
     ROOT_TOKEN_ROUTES("generate-root", OPEN_ROOT),
     ROOT_TOKEN_ROUTES("generate-root/attempt", OPEN_ROOT),
     ROOT_TOKEN_ROUTES("generate-root-token/attempt", ROUTE_NAMESPACED),
@@ -268,6 +249,10 @@ static const struct route routes[] = {
      "End the quarantine and make up for lost renewals.", sys_quarantine_fields, NULL},
 
     {"mounts", OP_READ, sys_mounts_list, ROUTE_NAMESPACED | ROUTE_INJECT, "List the secrets engines.", NULL, NULL},
+    {"mounts/auth/*path/tune", OP_READ, sys_auth_tune_read, ROUTE_NAMESPACED | ROUTE_INJECT,
+     "Read the settings of an auth method.", sys_tune_fields, NULL},
+    {"mounts/auth/*path/tune", OP_UPDATE, sys_auth_tune_write, ROUTE_NAMESPACED,
+     "Change the settings of an auth method.", sys_tune_fields, NULL},
     {"mounts/*path/tune", OP_READ, sys_mounts_tune_read, ROUTE_NAMESPACED | ROUTE_INJECT,
      "Read the settings of a secrets engine.", sys_tune_fields, NULL},
     {"mounts/*path/tune", OP_UPDATE, sys_mounts_tune_write, ROUTE_NAMESPACED,
@@ -316,13 +301,15 @@ static const struct route routes[] = {
     {"namespaces/", OP_SCAN, sys_namespaces_scan, ROUTE_NAMESPACED, "List all namespaces below this one.", list_fields,
      NULL},
     {"namespaces/api-lock/lock", OP_UPDATE, sys_namespaces_lock, ROUTE_NAMESPACED | ROUTE_FREES,
-     "Lock the API of this namespace and of all below it.", NULL, NULL},
-    {"namespaces/api-lock/lock/*path", OP_UPDATE, sys_namespaces_lock, ROUTE_NAMESPACED | ROUTE_FREES,
+     "Lock the API of this namespace and of all below it.", NULL, .variant = "own"},
+    {"namespaces/api-lock/lock/*path", OP_UPDATE, sys_namespaces_lock,
+     ROUTE_NAMESPACED | ROUTE_TRIMS | ROUTE_RULE_SPELLINGS | ROUTE_FREES,
      "Lock the API of a namespace and of all below it.", NULL, NULL},
     {"namespaces/api-lock/unlock", OP_UPDATE, sys_namespaces_unlock, ROUTE_NAMESPACED,
-     "Unlock the API of this namespace.", sys_namespace_lock_fields, NULL},
-    {"namespaces/api-lock/unlock/*path", OP_UPDATE, sys_namespaces_unlock, ROUTE_NAMESPACED,
-     "Unlock the API of a namespace.", sys_namespace_lock_fields, NULL},
+     "Unlock the API of this namespace.", sys_namespace_lock_fields, .variant = "own"},
+    {"namespaces/api-lock/unlock/*path", OP_UPDATE, sys_namespaces_unlock,
+     ROUTE_NAMESPACED | ROUTE_TRIMS | ROUTE_RULE_SPELLINGS, "Unlock the API of a namespace.", sys_namespace_lock_fields,
+     NULL},
     {"namespaces/*path/seal-status", OP_READ, sys_namespace_seal_status, ROUTE_NAMESPACED,
      "Read whether a namespace with a seal of its own is sealed.", NULL, NULL},
     {"namespaces/*path/seal", OP_UPDATE, sys_namespace_seal, ROUTE_NAMESPACED | ROUTE_BLOCKS | ROUTE_FREES,
@@ -332,12 +319,15 @@ static const struct route routes[] = {
     {"namespaces/*path/delete-sealed", OP_DELETE, sys_namespace_delete_sealed,
      ROUTE_NAMESPACED | ROUTE_SUDO | ROUTE_BLOCKS | ROUTE_FREES,
      "Delete a sealed namespace. Its leases are not revoked.", sys_namespace_wipe_fields, NULL},
-    {"namespaces/*path", OP_READ, sys_namespaces_read, ROUTE_NAMESPACED, "Read a namespace.", NULL, NULL},
-    {"namespaces/*path", OP_UPDATE, sys_namespaces_write, ROUTE_NAMESPACED | ROUTE_BLOCKS,
+    {"namespaces/*path", OP_READ, sys_namespaces_read, ROUTE_NAMESPACED | ROUTE_TRIMS | ROUTE_RULE_SPELLINGS,
+     "Read a namespace.", NULL, NULL},
+    {"namespaces/*path", OP_UPDATE, sys_namespaces_write,
+     ROUTE_NAMESPACED | ROUTE_TRIMS | ROUTE_RULE_SPELLINGS | ROUTE_BLOCKS,
      "Create a namespace, or replace its metadata.", sys_namespace_fields, NULL},
-    {"namespaces/*path", OP_PATCH, sys_namespaces_patch, ROUTE_NAMESPACED, "Change the metadata of a namespace.",
-     sys_namespace_fields, NULL},
-    {"namespaces/*path", OP_DELETE, sys_namespaces_delete, ROUTE_NAMESPACED | ROUTE_BLOCKS | ROUTE_FREES,
+    {"namespaces/*path", OP_PATCH, sys_namespaces_patch, ROUTE_NAMESPACED | ROUTE_TRIMS | ROUTE_RULE_SPELLINGS,
+     "Change the metadata of a namespace.", sys_namespace_fields, NULL},
+    {"namespaces/*path", OP_DELETE, sys_namespaces_delete,
+     ROUTE_NAMESPACED | ROUTE_TRIMS | ROUTE_RULE_SPELLINGS | ROUTE_BLOCKS | ROUTE_FREES,
      "Delete a namespace, with all that is in it; its leases are revoked.", sys_namespace_delete_fields, NULL},
     {"kv/move", OP_UPDATE, sys_move, ROUTE_NAMESPACED | ROUTE_CHECKS_RIGHTS | ROUTE_PUBLIC_FIELDS,
      "Move a secret of a kv engine, with all its versions and metadata. Returns 204, or 400 if the destination exists "
@@ -354,7 +344,7 @@ static const struct route routes[] = {
     {"policy/*name", OP_LIST, sys_policy_list, ROUTE_NAMESPACED | ROUTE_INJECT,
      "List the policies whose names begin with a prefix.", NULL, NULL},
     {"policy/*name", OP_READ, sys_policy_read, ROUTE_NAMESPACED | ROUTE_FOLDS | ROUTE_INJECT, "Read a policy.", NULL,
-     NULL},
+     .second_path_of = "policies/acl/*name"},
     {"policy/*name", OP_UPDATE, sys_policy_write, ROUTE_NAMESPACED | ROUTE_FOLDS, "Create or update a policy.",
      sys_policy_fields, NULL},
     {"policy/*name", OP_DELETE, sys_policy_delete, ROUTE_NAMESPACED | ROUTE_FOLDS, "Delete a policy.", NULL, NULL},
@@ -362,11 +352,12 @@ static const struct route routes[] = {
     {"policies/acl/*name", OP_LIST, sys_policies_acl_list, ROUTE_NAMESPACED,
      "List the policies whose names begin with a prefix.", NULL, NULL},
     {"policies/acl/*name", OP_READ, sys_policies_acl_read, ROUTE_NAMESPACED | ROUTE_FOLDS, "Read a policy.", NULL,
-     NULL},
+     .second_path_of = "policy/*name"},
     {"policies/acl/*name", OP_UPDATE, sys_policy_write, ROUTE_NAMESPACED | ROUTE_FOLDS, "Create or update a policy.",
      sys_policies_acl_fields, NULL},
     {"policies/acl/*name", OP_PATCH, sys_policies_acl_patch, ROUTE_NAMESPACED | ROUTE_FOLDS,
-     "Change a policy; parameters that are left out keep their values.", sys_policies_acl_fields, NULL},
+     "Change a policy; parameters that are left out keep their values.", sys_policies_acl_fields,
+     .second_path_of = "policy/*name"},
     {"policies/acl/*name", OP_DELETE, sys_policy_delete, ROUTE_NAMESPACED | ROUTE_FOLDS, "Delete a policy.", NULL,
      NULL},
     {"policies/detailed/acl/", OP_LIST, sys_policies_detailed_list, ROUTE_NAMESPACED,
@@ -425,7 +416,8 @@ static const struct route routes[] = {
      NULL},
     {"leases/revoke-force/*prefix", OP_UPDATE, sys_leases_revoke_force,
      ROUTE_NAMESPACED | ROUTE_SUDO | ROUTE_BLOCKS | ROUTE_FREES,
-     "Delete all leases below a prefix, even if their engine cannot revoke them.", sys_lease_fields, NULL},
+     "Delete all leases below a prefix, even if their engine cannot revoke them.", sys_lease_fields,
+     .second_path_of = "leases/revoke-prefix/*prefix"},
     /* The old spellings, which clients still use. */
     {"renew", OP_UPDATE, sys_leases_renew, ROUTE_NAMESPACED, "Renew a lease.", sys_lease_fields, NULL},
     {"renew/*lease_id", OP_UPDATE, sys_leases_renew, ROUTE_NAMESPACED, "Renew a lease.", sys_lease_fields, NULL},
@@ -438,7 +430,8 @@ static const struct route routes[] = {
      NULL},
     {"revoke-force/*prefix", OP_UPDATE, sys_leases_revoke_force,
      ROUTE_NAMESPACED | ROUTE_SUDO | ROUTE_BLOCKS | ROUTE_FREES,
-     "Delete all leases below a prefix, even if their engine cannot revoke them.", sys_lease_fields, NULL},
+     "Delete all leases below a prefix, even if their engine cannot revoke them.", sys_lease_fields,
+     .second_path_of = "leases/revoke-prefix/*prefix"},
 
     {"mfa/validate", OP_UPDATE, sys_mfa_validate, ROUTE_NAMESPACED | ROUTE_UNAUTH | ROUTE_LOGIN,
      "Complete a login that requires a second factor.", sys_mfa_fields, NULL},
@@ -498,11 +491,11 @@ static const struct route routes[] = {
     {"config/cors", OP_DELETE, cors_disable, ROUTE_SUDO, "Disable CORS.", NULL, NULL},
     {"config/ui/headers/", OP_LIST, sys_ui_headers_list, ROUTE_SUDO,
      "List the response headers that are set for the web UI.", NULL, NULL},
-    {"config/ui/headers/:header", OP_READ, sys_ui_header_read, ROUTE_SUDO, "Read a response header for the web UI.",
-     sys_ui_header_fields, NULL},
-    {"config/ui/headers/:header", OP_UPDATE, sys_ui_header_write, ROUTE_SUDO, "Set a response header for the web UI.",
-     sys_ui_header_fields, NULL},
-    {"config/ui/headers/:header", OP_DELETE, sys_ui_header_delete, ROUTE_SUDO,
+    {"config/ui/headers/:header", OP_READ, sys_ui_header_read, ROUTE_SUDO | ROUTE_FOLDS | ROUTE_RULE_SPELLINGS,
+     "Read a response header for the web UI.", sys_ui_header_fields, NULL},
+    {"config/ui/headers/:header", OP_UPDATE, sys_ui_header_write, ROUTE_SUDO | ROUTE_FOLDS | ROUTE_RULE_SPELLINGS,
+     "Set a response header for the web UI.", sys_ui_header_fields, NULL},
+    {"config/ui/headers/:header", OP_DELETE, sys_ui_header_delete, ROUTE_SUDO | ROUTE_FOLDS | ROUTE_RULE_SPELLINGS,
      "Remove a response header for the web UI.", NULL, NULL},
 
     {"loggers", OP_READ, sys_loggers_list, 0, "Read the log level of each module on the active node.", NULL, NULL},

@@ -36,7 +36,8 @@ static const char *canonical(struct request *req)
     char *name = arena_strdup(&req->arena, capture(req, "header"));
     bool begins = true;
     for (char *at = name; *at != '\0'; at++) {
-        *at = (char)(begins ? toupper((unsigned char)*at) : tolower((unsigned char)*at));
+        if (begins)
+            *at = (char)toupper((unsigned char)*at);
         begins = *at == '-';
     }
     return name;

@@ -66,12 +66,15 @@ static const struct field login_fields[] = {
 #define ROLE "role/:role_name"
 
 /* A parameter of a role with a path of its own. */
+/* clang-format off */
 #define ROLE_FIELD(name, help)                                                                                         \
-    {ROLE "/" name, OP_READ, role_field_read, ROUTE_FOLDS, "Read " help, role_fields, NULL},                           \
-        {ROLE "/" name, OP_UPDATE, role_field_write, ROUTE_FOLDS, "Set " help, role_fields, NULL},                     \
-    {                                                                                                                  \
-        ROLE "/" name, OP_DELETE, role_field_reset, ROUTE_FOLDS, "Reset " help, role_fields, NULL                      \
-    }
+    {ROLE "/" name, OP_READ, role_field_read, ROUTE_FOLDS, "Read " help, role_fields,                                  \
+     .variant = (name), .second_path_of = ROLE},                                                                       \
+    {ROLE "/" name, OP_UPDATE, role_field_write, ROUTE_FOLDS, "Set " help, role_fields,                                \
+     .variant = (name), .second_path_of = ROLE},                                                                       \
+    {ROLE "/" name, OP_DELETE, role_field_reset, ROUTE_FOLDS, "Reset " help, role_fields,                              \
+     .variant = (name), .second_path_of = ROLE}
+/* clang-format on */
 
 static const struct route approle_routes[] = {
     {"login", OP_UPDATE, approle_login, ROUTE_UNAUTH | ROUTE_LOGIN, "Log in.", login_fields, NULL},
@@ -109,7 +112,8 @@ static const struct route approle_routes[] = {
     ROLE_FIELD("token-ttl", "the initial time to live of tokens."),
     ROLE_FIELD("token-max-ttl", "the maximum time to live of tokens."),
     ROLE_FIELD("token-bound-cidrs", "the addresses that tokens can be used from."),
-    {ROLE "/local-secret-ids", OP_READ, role_field_read, ROUTE_FOLDS, "Read local_secret_ids.", role_fields, NULL},
+    {ROLE "/local-secret-ids", OP_READ, role_field_read, ROUTE_FOLDS, "Read local_secret_ids.", role_fields,
+     .variant = "local-secret-ids", .second_path_of = ROLE},
     {"tidy/secret-id", OP_UPDATE, secret_tidy, ROUTE_BLOCKS, "Delete expired secret IDs.", NULL, NULL},
     {0},
 };

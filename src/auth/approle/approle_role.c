@@ -58,7 +58,7 @@ const char *approle_foreign_mac(struct request *req, const json_t *role, const c
 /* Names are the same in whatever case they are written. */
 static const char *role_name(struct request *req)
 {
-    return arena_lower(&req->arena, capture(req, "role_name"));
+    return capture(req, "role_name");
 }
 
 const struct record_kind approle_role_records = {.dir = "role/", .capture = "role_name", .ignores_case = true};

@@ -12,6 +12,7 @@
 #include "base/text.h"
 #include "core/engine/credential_store.h"
 #include "core/engine/request.h"
+#include "core/engine/router.h"
 #include "storage/txn/names.h"
 
 #define TIDY_AT_ONCE 500
@@ -150,7 +151,7 @@ static json_t *new_secret(struct request *req, int64_t uses, int64_t ttl_s)
     json_object_set_new(secret, "metadata", or_empty(field_json(req, "metadata"), json_object()));
     json_object_set_new(secret, "cidr_list", or_empty(field_json(req, "cidr_list"), json_array()));
     json_object_set_new(secret, "token_bound_cidrs", or_empty(field_json(req, "token_bound_cidrs"), json_array()));
-    json_object_set_new(secret, "role", json_string(capture(req, "role_name")));
+    json_object_set_new(secret, "role", json_string(capture_as_sent(req, "role_name")));
     credential_set_creator(req, secret);
     request_own(req, secret);
     return secret;
@@ -184,7 +185,7 @@ static int load_role_or(struct request *req, int code, json_t **ret_role)
     int rc = role_load(req, ret_role);
     if (rc != ERR_NOTFOUND)
         return rc;
-    const char *name = capture(req, "role_name");
+    const char *name = capture_as_sent(req, "role_name");
     if (code == ERR_INTERNAL)
         return fail(req, code, "1 error occurred:\n\t* role \"%s\" does not exist\n\n", name);
     return fail(req, code, "role \"%s\" does not exist", name);

@@ -7,6 +7,7 @@
 
 #include "auth/cert/cert_private.h"
 #include "core/engine/room.h"
+#include "core/engine/router.h"
 #include "crypto/x509_text.h"
 
 #define NO_LIST "no such CRL %s"
@@ -55,7 +56,7 @@ int cert_crl_read(struct request *req)
     if (rc == OK)
         rc = mount_get(req, cert_crl_path(req, capture(req, "name")), &list);
     if (rc != OK)
-        return rc == ERR_NOTFOUND ? fail(req, ERR_INVALID, NO_LIST, capture(req, "name")) : rc;
+        return rc == ERR_NOTFOUND ? fail(req, ERR_INVALID, NO_LIST, capture_as_sent(req, "name")) : rc;
     reply_data(req, json_pack("{s:O, s:O*}", "serials", json_object_get(list, "serials"), "cdp",
                               json_object_get(list, "cdp")));
     json_decref(list);
@@ -69,7 +70,7 @@ int cert_crl_delete(struct request *req)
     int rc = mount_get_text(req, path, &list);
     buf_close(&list);
     if (rc == ERR_NOTFOUND)
-        return fail(req, ERR_INVALID, NO_LIST, capture(req, "name"));
+        return fail(req, ERR_INVALID, NO_LIST, capture_as_sent(req, "name"));
     return rc == OK ? mount_delete(req, path) : rc;
 }
 

@@ -165,7 +165,7 @@ static void take_lease(struct request *req)
 
 int cert_entry_write(struct request *req)
 {
-    const char *name = arena_lower(&req->arena, capture(req, "name"));
+    const char *name = capture(req, "name");
     json_t *entry;
     int rc = cert_entry_load(req, name, &entry);
     if (rc == ERR_NOTFOUND) {

@@ -5,6 +5,7 @@
 #include "auth/github/github_private.h"
 #include "base/json.h"
 #include "core/engine/record.h"
+#include "core/engine/router.h"
 
 /* kind: "teams" or "users". */
 static struct record_kind records_of(struct request *req, const char *kind)
@@ -21,7 +22,7 @@ static int entry_read(struct request *req, const char *kind)
     int rc = record_load(req, &records, key, &entry);
     if (rc != OK)
         return rc;
-    json_object_set_new(entry, "key", json_string(key));
+    json_object_set_new(entry, "key", json_string(capture_as_sent(req, "key")));
     reply_data(req, json_incref(entry));
     return OK;
 }

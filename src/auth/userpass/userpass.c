@@ -24,7 +24,7 @@ static const struct token_alias aliases[] = {
 
 static const char *user_name(struct request *req)
 {
-    return arena_lower(&req->arena, capture(req, "username"));
+    return capture(req, "username");
 }
 
 static const struct record_kind user_records = {.dir = "user/", .capture = "username", .ignores_case = true};

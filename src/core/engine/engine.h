@@ -78,7 +78,7 @@ enum route_flag {
     ROUTE_FINAL = 1 << 10,    /* cannot be undone, nor its answer be had again: that is given though it cannot be on
                                * record, as when the node is sealed by then */
     ROUTE_WRAPPING = 1 << 11, /* about a wrapping token, which is looked at before the caller is: see wrapping.h */
-    ROUTE_FOLDS = 1 << 12,    /* names in its path are taken in lower case: so they are compared with policies, too */
+    ROUTE_FOLDS = 1 << 12,    /* policies and the handler get the names in its path in lower case */
     /* A listener may be configured so that these need no token there, and no audit. */
     ROUTE_OPEN_METRICS = 1 << 13,
     ROUTE_OPEN_IN_FLIGHT = 1 << 14,
@@ -86,7 +86,7 @@ enum route_flag {
     /* Or so that these need no token, but are audited. */
     ROUTE_OPEN_REKEY = 1 << 15,
     ROUTE_OPEN_ROOT = 1 << 16,
-    ROUTE_TRIMS = 1 << 17, /* what its path ends in is the same with a slash behind it: so it is for policies, too */
+    ROUTE_TRIMS = 1 << 17,      /* policies and the handler get its path without a trailing slash */
     ROUTE_NAMESPACED = 1 << 18, /* a route of sys/ that exists in all namespaces; without this, only in the root */
     /* Needs a token, but no rule for its own path unless one forbids it: it asks request_would_be_allowed(). */
     ROUTE_CHECKS_RIGHTS = 1 << 19,
@@ -99,6 +99,8 @@ enum route_flag {
     /* Honours X-Coffer-Optional, which keeps refusals out of the audit log: only for reads that return no secret. */
     ROUTE_OPTIONAL = 1 << 25,
     ROUTE_NO_HOLD = 1 << 26, /* cannot be executed later, so a control group refuses it instead of holding it */
+    /* With ROUTE_FOLDS or ROUTE_TRIMS: rules that spell the name with capitals, or with the slash, match as well. */
+    ROUTE_RULE_SPELLINGS = 1 << 30,
 };
 
 enum field_type {
@@ -161,6 +163,11 @@ struct route {
     /* For OP_UPDATE: whether what is written exists, which makes the operation update, not create. NULL: it does. */
     int (*exists)(struct request *req, bool *ret_exists);
     const struct record_kind *records; /* for the record_route_… functions of record.h */
+    /*
+     * Rows that share a handler and `records` are second paths of each other, unless they differ in `variant`.
+     * second_path_of: the paths of rows with another handler whose job this row can do too, separated by spaces.
+     */
+    const char *variant, *second_path_of;
 };
 
 /*

@@ -6,15 +6,17 @@
 
 #include "base/json.h"
 
-const char *record_path(struct request *req, const struct record_kind *kind, const char *name)
-{
-    return arena_join(&req->arena, kind->dir, kind->ignores_case ? arena_lower(&req->arena, name) : name, NULL);
-}
-
 static const char *name_in_path(const struct request *req, const struct record_kind *kind)
 {
     assert(kind != NULL);
     return capture(req, kind->capture != NULL ? kind->capture : "name");
+}
+
+/* Only the router folds the name in the path: if this did too, a route without ROUTE_FOLDS would evade policies. */
+const char *record_path(struct request *req, const struct record_kind *kind, const char *name)
+{
+    bool folds = kind->ignores_case && name != name_in_path(req, kind);
+    return arena_join(&req->arena, kind->dir, folds ? arena_lower(&req->arena, name) : name, NULL);
 }
 
 static json_t *parse_record(struct request *req, const char *text)

@@ -17,6 +17,18 @@
 int router_match(const struct route *routes, const char *path, enum operation operation, const struct route **ret_route,
                  json_t **ret_captures) MUST_CHECK;
 
+/*
+ * Matches req->mount_relative, and sets req->route and req->captures. This is the only place where names are normalised
+ * (ROUTE_FOLDS, ROUTE_TRIMS), so the handler gets the name that the policies were asked about.
+ */
+int router_route(struct request *req, enum operation operation) MUST_CHECK;
+/* A path below the request's mount, normalised as its route requires. */
+const char *router_normalise(struct request *req, const char *path);
+/* Whether the request's route takes names in lower case on this mount. */
+bool router_folds(struct request *req);
+/* A capture as the client spelled it, for replies and display names. Never look a record up by it. */
+const char *capture_as_sent(struct request *req, const char *name);
+
 /* Whether a path fits the pattern of a route; captures go into `captures` (an object, or NULL). */
 bool router_fits(const char *pattern, const char *path, json_t *captures);
 

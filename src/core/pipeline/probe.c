@@ -88,17 +88,19 @@ int probe_decide(struct request *req, const struct probe *probe, struct principa
                  struct policy_drafts drafts, json_t *(*describe)(const struct acl_decision *decision),
                  json_t **ret_description)
 {
-    const struct request *request = probe->request;
+    struct request *request = probe->request;
     struct acl *acl;
     size_t own_folding = req->folds_behind;
     assert(namespace_is_within(request->namespace, principal->token.namespace));
     req->folds_behind = request->folds_behind;
-    int rc = policy_simulate(req, principal, drafts, probe->path, &acl);
+    int rc =
+        policy_simulate(req, principal, drafts, has_flag(request, ROUTE_RULE_SPELLINGS) ? NULL : probe->path, &acl);
     req->folds_behind = own_folding;
     if (rc != OK)
         return rc;
-    struct acl_decision decision = {acl, principal->token.namespace->path, probe->path, request->operation,
-                                    request_verdict(request, acl, probe->path, request->operation)};
+    const char *path = request_rule_spelling(request, acl, probe->path);
+    struct acl_decision decision = {acl, principal->token.namespace->path, path, request->operation,
+                                    request_verdict(request, acl, path, request->operation)};
     bool lacks_entity = principal->kind == PRINCIPAL_TOKEN && principal->token.entity_id[0] == '\0';
     if (decision.verdict.reason == ACL_NEEDS_APPROVAL && lacks_entity && principal->token.record != NULL)
         decision.verdict.reason =

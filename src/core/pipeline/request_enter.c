@@ -155,8 +155,7 @@ static void match_help(struct request *req)
     static const enum operation any[] = {OP_HELP, OP_READ, OP_UPDATE, OP_LIST, OP_DELETE};
     req->pipeline->route_rc = ERR_NOTFOUND;
     for (size_t i = 0; i < sizeof any / sizeof any[0] && req->pipeline->route_rc != OK; i++)
-        req->pipeline->route_rc =
-            router_match(request_routes(req), req->mount_relative, any[i], &req->route, &req->captures);
+        req->pipeline->route_rc = router_route(req, any[i]);
 }
 
 /* Only looks: what it found wrong is said after the caller has proved that it may know (authorize). */
@@ -164,6 +163,7 @@ enum step_result step_route(struct request *req)
 {
     if (has_flag(req, ROUTE_LOCAL))
         return NEXT;
+    req->pipeline->rule_spelling = NULL;
     int rc = mount_table_get(req, &req->mounts);
     if (rc != OK)
         return failed(req, rc);
@@ -182,8 +182,7 @@ enum step_result step_route(struct request *req)
     if (req->operation == OP_HELP)
         match_help(req);
     else
-        req->pipeline->route_rc =
-            router_match(request_routes(req), req->mount_relative, req->operation, &req->route, &req->captures);
+        req->pipeline->route_rc = router_route(req, req->operation);
     if (req->pipeline->route_rc == OK && (req->route->flags & req->opened) != 0)
         req->extra_flags |= ROUTE_UNAUTH;
     return NEXT;
@@ -364,19 +363,16 @@ static const char *squeeze_blanks(char *path)
 
 const char *request_guarded_path(struct request *req)
 {
-    bool (*keeps_case)(struct request *) = has_flag(req, ROUTE_FOLDS) ? req->mount->engine->keeps_case : NULL;
-    const char *path = request_whole_path(req, req->path);
-    size_t len = strlen(path);
-    if (has_flag(req, ROUTE_TRIMS) && path[len - 1] == '/')
-        return arena_strndup(&req->arena, path, len - 1);
-    if (has_flag(req, ROUTE_FOLDS) && has_flag(req, ROUTE_LOGIN))
-        path = arena_join(&req->arena, req->namespace->path, req->mount->path,
-                          squeeze_blanks(arena_strdup(&req->arena, req->mount_relative)), NULL);
     req->folds_behind = 0;
-    if (!has_flag(req, ROUTE_FOLDS) || (keeps_case != NULL && keeps_case(req)))
-        return path;
-    req->folds_behind = policy_count_segments(req->namespace->path) + policy_count_segments(req->mount->path);
-    return router_fold_path(&req->arena, path, req->folds_behind);
+    if (!has_flag(req, ROUTE_FOLDS | ROUTE_TRIMS))
+        return request_whole_path(req, req->path);
+    const char *mount = request_whole_path(req, req->mount->path), *below = router_normalise(req, req->mount_relative);
+    if (router_folds(req))
+        req->folds_behind = policy_count_segments(mount);
+    if (has_flag(req, ROUTE_LOGIN))
+        below = squeeze_blanks(arena_strdup(&req->arena, below));
+    return req->pipeline->rule_spelling != NULL ? req->pipeline->rule_spelling
+                                                : arena_join(&req->arena, mount, below, NULL);
 }
 
 /* A list that asks for all names, or for "max", gets as many as its rule allows. page_limit 0: all. */
@@ -418,9 +414,10 @@ static int check_policies(struct request *req)
 {
     struct acl *acl = NULL;
     const char *path = request_guarded_path(req);
-    int rc = find_acl(req, path, &acl);
+    int rc = find_acl(req, has_flag(req, ROUTE_RULE_SPELLINGS) ? NULL : path, &acl);
     if (rc != OK)
         return rc;
+    path = req->pipeline->rule_spelling = request_rule_spelling(req, acl, path);
     struct acl_verdict verdict = request_verdict(req, acl, path, req->operation);
     if (!verdict.allowed)
         rc = hold_or_deny(req, acl, path, verdict);

@@ -29,6 +29,7 @@ struct pipeline {
     bool is_at_secondary;  /* req->epoch is that of a secondary site's leader */
     struct taken_use *use; /* not NULL once the token's use is committed: req->token is then kept between runs */
     int commit_rc;
+    const char *rule_spelling; /* request_rule_spelling(), once the policies have been checked */
     bool is_committing;
     bool is_taken_on;              /* counted among those that end before leadership is handed over */
     bool is_handled;               /* the handler was run */

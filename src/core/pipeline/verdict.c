@@ -5,6 +5,7 @@
 
 #include "core/pipeline/request_private.h"
 #include "core/records/policy/policy_explain.h"
+#include "core/records/policy/policy_spelling.h"
 #include "core/records/token/token.h"
 
 #define DENIAL_HEADER_MAX 1024 /* proxies answer 502 if all headers exceed a few KiB */
@@ -45,6 +46,17 @@ struct acl_verdict request_verdict(const struct request *req, const struct acl *
         verdict.reason = ACL_NEEDS_SUDO;
     }
     return verdict.reason == ACL_NEEDS_APPROVAL ? limit_holding(req, verdict) : verdict;
+}
+
+const char *request_rule_spelling(struct request *req, const struct acl *acl, const char *path)
+{
+    if (!has_flag(req, ROUTE_RULE_SPELLINGS))
+        return path;
+    const char *sent = request_whole_path(req, req->path);
+    if (has_flag(req, ROUTE_TRIMS))
+        return acl_slash_spelling(acl, path, sent);
+    size_t name_at = strlen(path) - strlen(strrchr(path, '/') + 1);
+    return acl_case_spelling(&req->arena, acl, sent, name_at);
 }
 
 bool request_may_see_rules(struct request *req, const struct acl *acl)

@@ -19,4 +19,7 @@ int request_deny_by_policy(struct request *req, const char *reason);
  */
 int request_deny_by_acl(struct request *req, const struct acl *acl, const char *path, struct acl_verdict verdict);
 
+/* The spelling of `path` by which this ACL decides; it differs only on routes with ROUTE_RULE_SPELLINGS. */
+const char *request_rule_spelling(struct request *req, const struct acl *acl, const char *path);
+
 #endif

@@ -46,12 +46,14 @@ static const struct route aws_routes[] = {
     {"rotate-role/@name", OP_UPDATE, aws_static_rotate_now, ROUTE_BLOCKS | ROUTE_FREES,
      "Give a static role a new access key now; the previous one works until the next rotation.", NULL, NULL},
     {"static-creds/@name", OP_READ, aws_static_creds, 0, "Read the current access key of a static role.", NULL, NULL},
-    {"creds/@name", OP_READ, aws_creds_make, ROUTE_BLOCKS, "Create credentials for a role.", aws_creds_fields, NULL},
-    {"creds/@name", OP_UPDATE, aws_creds_make, ROUTE_BLOCKS, "Create credentials for a role.", aws_creds_fields, NULL},
+    {"creds/@name", OP_READ, aws_creds_make, ROUTE_BLOCKS, "Create credentials for a role.", aws_creds_fields,
+     .second_path_of = "sts/@name"},
+    {"creds/@name", OP_UPDATE, aws_creds_make, ROUTE_BLOCKS, "Create credentials for a role.", aws_creds_fields,
+     .second_path_of = "sts/@name"},
     {"sts/@name", OP_READ, aws_sts_make, ROUTE_BLOCKS, "Create temporary credentials for a role.", aws_creds_fields,
-     NULL},
+     .second_path_of = "creds/@name"},
     {"sts/@name", OP_UPDATE, aws_sts_make, ROUTE_BLOCKS, "Create temporary credentials for a role.", aws_creds_fields,
-     NULL},
+     .second_path_of = "creds/@name"},
     {0},
 };
 

@@ -7,6 +7,7 @@
 
 #include "base/json.h"
 #include "core/engine/room.h"
+#include "core/engine/router.h"
 #include "core/records/mfa/mfa.h"
 #include "core/engine/token_params.h"
 #include "secrets/identity/history.h"
@@ -79,6 +80,11 @@ int take_rights(struct request *req, const char *what, json_t *record)
     return check_metadata(req, what, json_map_at(record, "metadata"));
 }
 
+const char *display_name(struct request *req)
+{
+    return capture(req, "name") != NULL ? capture_as_sent(req, "name") : field_str(req, "name", "");
+}
+
 int find_by_name(struct request *req, enum registry_kind kind, const char *name, json_t **ret_record)
 {
     const char *id;
@@ -129,9 +135,9 @@ int entity_write(struct request *req)
         return rc;
     bool is_new = entity == NULL;
     if (is_new)
-        entity = registry_new(req, ENTITY, name);
+        entity = registry_new(req, ENTITY, display_name(req));
     else if (name[0] != '\0')
-        json_object_set_new(entity, "name", json_string(name));
+        json_object_set_new(entity, "name", json_string(display_name(req)));
     if (!is_new && only_disables(req))
         request_takes_access_away(req);
     if (field_given(req, "disabled"))

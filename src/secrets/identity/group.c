@@ -30,7 +30,7 @@ static int take_name(struct request *req, json_t *group)
     if (rc == OK && strcmp(id, json_str(group, "id", "")) != 0)
         return fail(req, ERR_INVALID, "group name is already in use");
     if (name[0] != '\0')
-        json_object_set_new(group, "name", json_string(name));
+        json_object_set_new(group, "name", json_string(display_name(req)));
     return rc == ERR_NOTFOUND ? OK : rc;
 }
 
@@ -59,7 +59,7 @@ static int write_group(struct request *req, json_t *group)
 {
     bool is_new = group == NULL;
     if (is_new)
-        group = registry_new(req, GROUP, field_str(req, "name", ""));
+        group = registry_new(req, GROUP, display_name(req));
     int rc = take_type(req, group);
     if (rc == OK)
         rc = take_rights(req, "group", group);

@@ -41,6 +41,8 @@ void describe_mount(const struct request *req, const json_t *alias, json_t *data
 int take_rights(struct request *req, const char *what, json_t *record) MUST_CHECK;
 /* Finds the record that the path or the body names; ERR_NOTFOUND. A copy that may be changed. */
 int find_by_name(struct request *req, enum registry_kind kind, const char *name, json_t **ret_record) MUST_CHECK;
+/* The name that a write gives an entity or a group, with its capitals. */
+const char *display_name(struct request *req);
 /* Stores it, as changed now. */
 int save(struct request *req, enum registry_kind kind, json_t *record) MUST_CHECK;
 

@@ -101,7 +101,7 @@ static const struct route routes[] = {
     {"keys/", OP_LIST, pki_keys_list, 0, "List the keys.", list_fields, NULL},
     {"keys/generate/internal", OP_UPDATE, pki_key_generate, 0, "Generate a key.", pki_key_generate_fields, NULL},
     {"keys/generate/exported", OP_UPDATE, pki_key_generate, 0, "Generate a key and return it.", pki_key_generate_fields,
-     NULL},
+     .variant = "exported"},
     {"keys/import", OP_UPDATE, pki_key_import, 0, "Import a key.", pki_key_import_fields, NULL},
     {"key/:key_ref", OP_READ, pki_key_read, 0, "Read a key's name and type, without the key itself.", NULL, NULL},
     {"key/:key_ref", OP_UPDATE, pki_key_write, 0, "Rename a key.", pki_key_fields, NULL},

@@ -102,6 +102,7 @@ int audit_hash(struct request *req, const char *path, const char *input, const c
 
 /* {"x-id": {"hmac": true}}; a new reference. */
 int audit_headers_load(struct request *req, json_t **ret_rules) MUST_CHECK;
+/* Both take the name in lower case. */
 int audit_header_set(struct request *req, const char *name, bool is_hashed) MUST_CHECK;
 int audit_header_remove(struct request *req, const char *name) MUST_CHECK;
 

@@ -35,7 +35,6 @@ int audit_header_set(struct request *req, const char *name, bool is_hashed)
     if (rc != OK)
         return rc;
     request_own(req, rules);
-    name = arena_lower(&req->arena, name);
     if (json_object_get(rules, name) == NULL && json_object_size(rules) >= RULES_MAX)
         return fail(req, ERR_INVALID, "no more than %d headers can be logged; delete one first", RULES_MAX);
     json_object_set_new(rules, name, json_pack("{s:b}", "hmac", is_hashed));
@@ -49,5 +48,5 @@ int audit_header_remove(struct request *req, const char *name)
     if (rc != OK)
         return rc;
     request_own(req, rules);
-    return json_object_del(rules, arena_lower(&req->arena, name)) == 0 ? txn_put(req->txn, RULES_PATH, rules) : OK;
+    return json_object_del(rules, name) == 0 ? txn_put(req->txn, RULES_PATH, rules) : OK;
 }

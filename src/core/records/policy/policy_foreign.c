@@ -170,6 +170,8 @@ static bool is_affected(const struct route *route, enum foreign_cause cause)
         return false;
     if (cause == FOREIGN_LIST)
         return route->operation == OP_LIST;
+    if (route->flags & ROUTE_RULE_SPELLINGS)
+        return false;
     return (route->flags & (cause == FOREIGN_SLASH ? ROUTE_TRIMS : ROUTE_FOLDS)) != 0;
 }
 
