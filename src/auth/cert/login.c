@@ -8,6 +8,7 @@
 #include "auth/cert/cert_private.h"
 #include "base/encoding.h"
 #include "crypto/x509_text.h"
+#include "core/engine/credential_store.h"
 #include "core/engine/token_params.h"
 
 enum fit { FIT_STRANGER, FIT_NOT_ALLOWED, FIT_GOOD };
@@ -135,6 +136,7 @@ int cert_login(struct request *req)
 {
     struct client client;
     const char *name = "";
+    const json_t *issued = NULL;
     json_t *config, *entry = NULL;
     int rc = cert_config_load(req, &config);
     if (rc == OK)
@@ -145,7 +147,11 @@ int cert_login(struct request *req)
     if (rc == OK)
         rc = login_check_address(req, json_list_at(entry, "token_bound_cidrs"));
     if (rc == OK)
+        rc = credential_check_certificate(req, client.own, &issued);
+    if (rc == OK) {
         grant(req, name, entry, config, &client);
+        credential_note_login(req, issued);
+    }
     client_close(&client);
     if (rc == OK && req->auth.alias[0] == '\0')
         return fail(req, ERR_INVALID, "the certificate has no common name, which is needed to identify the client");
@@ -202,7 +208,7 @@ static int check_again(struct request *req, const json_t *config, const json_t *
 {
     enum fit fit = FIT_STRANGER;
     struct client client;
-    const json_t *kept = json_map_at(data, "client");
+    const json_t *kept = json_map_at(data, "client"), *issued;
     bool is_bound = !json_flag(config, "disable_binding", false);
     if (!is_bound && kept == NULL)
         return OK;
@@ -214,6 +220,8 @@ static int check_again(struct request *req, const json_t *config, const json_t *
         rc = fail(req, ERR_INVALID, "client identity during renewal not matching client identity used during login");
     if (rc == OK)
         rc = fit_entry(req, &client, entry, &fit);
+    if (rc == OK && fit == FIT_GOOD)
+        rc = credential_check_certificate(req, client.own, &issued);
     client_close(&client);
     if (rc == OK && fit != FIT_GOOD)
         return fail(req, ERR_INVALID, "invalid certificate or no client certificate supplied");

@@ -33,7 +33,7 @@ struct exposure {
     struct buf secrets;
     struct copies copies;
     struct independent independent;
-    json_t *expiring; /* see expiring.h */
+    struct expiring expiring;
     json_t *paths;    /* see used_paths.h */
     json_t *db_names; /* path of a static role → its db_name, as logged */
     char key_id[32];
@@ -64,7 +64,7 @@ struct exposure *exposure_new(void)
     exposure->index = json_object();
     independent_init(&exposure->independent);
     copies_init(&exposure->copies);
-    exposure->expiring = json_object();
+    expiring_init(&exposure->expiring);
     exposure->paths = json_object();
     exposure->db_names = json_object();
     return exposure;
@@ -83,7 +83,7 @@ void exposure_free(struct exposure *exposure)
     json_decref(exposure->index);
     independent_close(&exposure->independent);
     copies_close(&exposure->copies);
-    json_decref(exposure->expiring);
+    expiring_close(&exposure->expiring);
     json_decref(exposure->paths);
     json_decref(exposure->db_names);
     free(exposure);
@@ -173,6 +173,7 @@ static void note_restore(const struct exposure *exposure, const struct log_entry
     if (*entry->error != '\0' || strcmp(entry->operation, "update") != 0 ||
         (strcmp(entry->path, SNAPSHOT) != 0 && strcmp(entry->path, SNAPSHOT "-force") != 0))
         return;
+    expiring_note_restore(&exposure->expiring);
     for (size_t i = 0; i < exposure->secrets.len / sizeof(struct exposed_secret); i++) {
         struct exposed_secret *secret = secret_at(exposure, i);
         secret->version = 0;
@@ -349,8 +350,9 @@ void exposure_add(struct exposure *exposure, struct log_entry *entry, const stru
     } else if (access->name == NULL && log_entry_succeeded(entry) && !log_entry_starts_execution(entry)) {
         note_role_change(exposure, entry);
         add_other(exposure, entry, is_exposed);
+        expiring_note_revocation(&exposure->expiring, entry);
         if (is_exposed)
-            expiring_add(exposure->expiring, entry, clock_wall_ns());
+            expiring_add(&exposure->expiring, entry, clock_wall_ns());
     }
 }
 
@@ -393,6 +395,6 @@ json_t *exposure_report(const struct exposure *exposure, const char *namespace)
     json_t *copies = copies_report(&exposure->copies, namespace, exposure->index);
     return json_pack("{s:o, s:o, s:o, s:o, s:O, s:o}", "secrets", report_secrets(exposure), "copies", copies,
                      "copied_values", copies_by_value(&exposure->copies, copies), "unexpired",
-                     expiring_report(exposure->expiring), "independent", exposure->independent.rows, "paths",
+                     expiring_report(&exposure->expiring), "independent", exposure->independent.rows, "paths",
                      used_paths_report(exposure->paths));
 }

@@ -168,6 +168,15 @@ static void print_independent(struct cli *cli, const json_t *rows, const char *f
     print_table(heading, &table, n);
 }
 
+static const char *expiry_text(struct cli *cli, const json_t *row)
+{
+    const char *until = in_seconds(cli, json_str(row, "expire_time", ""));
+    if (*until != '\0')
+        return until;
+    return json_str_is(row, "type", "id_token") ? "within the client's id_token_ttl"
+                                                : "within the role's max_ttl, or else the mount's";
+}
+
 /* Describes the credentials issued at this path that outlive their holder. Returns "" if there are none. */
 static const char *expiry_note(struct cli *cli, const json_t *unexpired, const json_t *used)
 {
@@ -176,10 +185,11 @@ static const char *expiry_note(struct cli *cli, const json_t *unexpired, const j
     json_array_foreach(unexpired, i, row) {
         if (!json_same(json_object_get(row, "path"), json_object_get(used, "path")) || json_flag(used, "failed", false))
             continue;
-        const char *until = in_seconds(cli, json_str(row, "expire_time", "")),
-                   *serials = quoted_list(cli, json_list_at(row, "serial_numbers"));
-        return cli_printf(cli, "%s%s%s, expires %s", json_str(row, "type", ""), *serials != '\0' ? " " : "", serials,
-                          *until != '\0' ? until : "within the role's max_ttl");
+        const char *serials = quoted_list(cli, json_list_at(row, "serial_numbers"));
+        int64_t n_revoked = json_int(row, "revoked", 0);
+        return cli_printf(cli, "%s%s%s, expires %s%s", json_str(row, "type", ""), *serials != '\0' ? " " : "", serials,
+                          expiry_text(cli, row),
+                          n_revoked > 0 ? cli_printf(cli, ", %" PRId64 " revoked", n_revoked) : "");
     }
     return "";
 }

@@ -63,8 +63,9 @@ static int entity_revoke(struct cli *cli)
 
 static const struct option_def revoke_options[] = {
     {"created", OPTION_FLAG,
-     "Also revoke the orphan tokens, secret IDs and certificates that it has created. Others may depend on them.", NULL,
-     NULL},
+     "Also revoke the orphan tokens, secret IDs, certificates and ACME accounts that it has created. Others may "
+     "depend on them.",
+     NULL, NULL},
     {"detach", OPTION_FLAG, "Return once the revocation is queued, without counting or waiting.", NULL, NULL},
     {"dry-run", OPTION_FLAG, "List what would be revoked, and change nothing.", NULL, NULL},
     {"mount", OPTION_TEXT, "ENTITY is an alias at this auth method, such as a user name or a role ID.", NULL, NULL},

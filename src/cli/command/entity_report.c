@@ -108,16 +108,17 @@ static const struct list_step held_step = {"Held by this entity", "Expires", "ex
                                            "Run this without -dry-run, to disable the entity and revoke these."};
 static const struct list_step unconfirmed_step = {"NOT REVOKED YET", "Error", "revoke_error",
                                                   "Fix these errors. The server keeps trying."};
-static const struct list_step outliving_step = {"STILL WORKING without their lease", "Lease expiry", "expire_time",
-                                                "Deny these where they are used."};
+static const struct list_step outliving_step = {
+    "STILL WORKING without their lease", "Lease expiry", "expire_time",
+    "The warnings say where, and until when. Deny these where they are used."};
 static const struct list_step created_step = {
     "Created by this entity", "Expires", "expire_time",
     "Replace those that others depend on. Then add -created to revoke them all. To revoke only one, run "
     "\"coffer lease find ID\", which prints the command."};
 static const struct list_step secret_id_logins_step = {
     "From logins with a secret ID that this entity created", "Expires", "expire_time",
-    "-created does not revoke these, because an application may be using them. Revoke each that is not an "
-    "application's: \"coffer lease find ID\" prints the command."};
+    "-created does not revoke these, because an application may be using them. They include logins with a certificate "
+    "that it created. Revoke each that is not an application's: \"coffer lease find ID\" prints the command."};
 
 static void print_held(struct report *report)
 {
@@ -127,6 +128,25 @@ static void print_held(struct report *report)
     print_list(report, targets, &held_step);
     print_list(report, with_outcome(report, "credentials", "unconfirmed"), &unconfirmed_step);
     print_list(report, with_outcome(report, "credentials", "outlives_lease"), &outliving_step);
+}
+
+/* Other servers know nothing of a revocation until they load the new CRL. */
+static void print_crls(struct report *report)
+{
+    const json_t *ended = with_outcome(report, "credentials", report->is_dry_run ? "would_revoke" : "revoked"), *one;
+    json_t *mounts = cli_keep(report->cli, json_array());
+    size_t i;
+    json_array_foreach(ended, i, one) {
+        bool is_certificate = json_str_is(one, "type", "certificate") || json_flag(one, "certificate", false);
+        if (is_certificate && !json_list_has(mounts, mount_of(report->cli, one)))
+            json_array_append_new(mounts, json_string(mount_of(report->cli, one)));
+    }
+    if (json_array_size(mounts) > 0)
+        print_step(report,
+                   cli_printf(report->cli,
+                              "Give the new CRL of %s to the servers that trust it. A revoked certificate works "
+                              "wherever neither a current CRL nor OCSP is checked.",
+                              credential_printable(report->cli, cli_join(report->cli, mounts, ", "))));
 }
 
 /* The server also reports each related entity as a warning, for clients that do not know "related". */
@@ -316,6 +336,7 @@ int entity_report_print(struct cli *cli, const json_t *data)
     printf("To do for %s:\n", entity_title(cli, data));
     print_held(&report);
     bool has_warnings = print_warnings(&report);
+    print_crls(&report);
     print_related(&report);
     print_created(&report);
     print_logins(&report);

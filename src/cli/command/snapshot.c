@@ -129,6 +129,9 @@ static void warn_after_restore(struct cli *cli, bool is_forced)
         "WARNING! A quarantine holds expired leases and overdue rotations until you end it.%s Leases that expire from "
         "now on are revoked, even if their renewal was lost. See \"coffer operator raft quarantine\".\n",
         is_forced ? " If the snapshot is another cluster's, it holds all scheduled rotations." : "");
+    fputs("WARNING! Certificates revoked since the snapshot are off their CRL: revoke them again. Those issued since "
+          "are unknown: revoke them by their PEM, or replace their issuer.\n",
+          stderr);
     if (is_primary_site(cli))
         fprintf(stderr, "WARNING! Secondary sites have stopped following this one. Join each of them again, with "
                         "\"coffer operator site join\".\n");
@@ -291,7 +294,7 @@ const struct command snapshot_commands[] = {
     {"operator raft snapshot restore", snapshot_restore, "Restore all data from a snapshot", "FILE",
      "Replaces all data of the cluster with that of a snapshot of the same cluster. The server verifies the file "
      "before it changes anything. Leases that have expired since the snapshot was taken are put in quarantine. Tokens "
-     "revoked since then are valid again: revoke them once more.\n\n"
+     "and certificates revoked since then are valid again: revoke them once more.\n\n"
      "With -force, the snapshot may be of another cluster. Every node must then be unsealed with that cluster's "
      "keys.\n\n"
      "$ coffer operator raft snapshot restore backup.snap\n",

@@ -6,6 +6,8 @@
 #ifndef COFFER_CORE_ENGINE_CREDENTIAL_STORE_H
 #define COFFER_CORE_ENGINE_CREDENTIAL_STORE_H
 
+#include <openssl/types.h>
+
 #include "core/engine/request.h"
 
 struct stored_credential {
@@ -30,10 +32,26 @@ struct credential_store {
     int (*login_dir)(struct request *req, const char *alias, const char *role_name, const char **ret_dir);
     /* Optional: finds the record name for a secret, such as a secret ID. ERR_NOTFOUND sets no message. */
     int (*find)(struct request *req, const char *secret, const char **ret_name);
+    /* Optional: finds the record of a certificate that the mount has issued. ERR_NOTFOUND sets no message. */
+    int (*find_certificate)(struct request *req, const X509 *certificate, json_t **ret_record, bool *ret_is_revoked);
+    /* Optional: calls lease_warn() if the credential would still work once it is revoked. It must not write. */
+    void (*revoke_warnings)(struct request *req, const char *name);
+    /* Optional: calls reply_warn_in_header() if credentials would still work once the mount is disabled. */
+    int (*unmount_warnings)(struct request *req);
+    const struct credential_store *next; /* the engine's next kind of credential, or NULL */
 };
 
 /* Stores the caller in a new record as "created_by". Routes must not return that member. */
 void credential_set_creator(const struct request *req, json_t *record);
+/* Gives a new record the creator of the credential that was used to obtain it. */
+void credential_copy_creator(const json_t *from, json_t *record);
+/* ERR_DENIED, with a message, if the record's creator has been revoked along with the credentials that it created. */
+int credential_check_creator(struct request *req, const json_t *record) MUST_CHECK;
+/*
+ * Looks for a verified client certificate in the mounts of the request's namespace and its ancestors. ERR_INVALID, with
+ * a message, if it has ended with a revoked entity. ret_record is owned by the request, and NULL if no mount has it.
+ */
+int credential_check_certificate(struct request *req, const X509 *certificate, const json_t **ret_record) MUST_CHECK;
 /*
  * Call it during a login with the credential in `record`, so that the new token is listed under the credential's
  * creator. Call it after req->auth.internal is set.

@@ -5,7 +5,7 @@ coffer_layer(coffer_core_records SOURCES
     audit/audit_policies.c audit/audit_preview.c
     audit/audit_store.c audit/audit_writer.c
     browser/cors.c browser/ui_headers.c
-    credential/credential.c credential/credential_look_up.c credential/credential_walk.c credential/entity_sweep.c
+    credential/credential.c credential/credential_certificate.c credential/credential_look_up.c credential/credential_walk.c credential/entity_sweep.c
     event/event.c event/event_backfill.c event/event_outcome.c event/event_record.c event/event_timer.c
     expiry/expiry_order.c expiry/grace.c expiry/lease_wish.c expiry/quarantine_record.c
     identity/holder.c identity/member.c identity/origin.c identity/registry.c

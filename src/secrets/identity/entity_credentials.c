@@ -21,7 +21,7 @@ struct listing {
     json_t *creators;   /* the subset of `revocations` whose IDs are not the subject's former_ids */
     json_t *login_dirs; /* directory of secret IDs → whether it may belong to somebody else */
     json_t *secret_ids;
-    json_t *secret_id_logins; /* credentials held or created by logins with the entity's secret IDs */
+    json_t *secret_id_logins; /* credentials held or created by logins with its secret IDs or certificates */
     json_t *origins;          /* the distinct origins (who obtained a credential), by entity and display name */
     json_int_t n_unattributed;
 };
@@ -61,12 +61,16 @@ static int list_if_theirs(struct request *req, const struct listing *listing, co
         rc = credential_append(req, credential, found, &item);
     else if (rc == OK && match.has_their_secret_id)
         return credential_append(req, credential, listing->secret_id_logins, &item);
-    if (item == NULL)
+    if (rc != OK || !(match.is_held || match.is_created))
         return rc;
-    const json_t *warnings = credential->lease != NULL ? lease_preview_warnings(req, credential->lease) : NULL;
+    /* A revoked certificate is no longer listed, but its warnings apply until it expires. */
+    const json_t *warnings = credential_preview_warnings(req, credential);
     lease_warnings_merge(listing->warnings, warnings);
-    json_object_update_new(item, json_pack("{s:b, s:b, s:b}", "held", match.is_held, "revoked", match.is_revoked,
-                                           "outlives_lease", json_object_size(warnings) > 0));
+    if (item == NULL)
+        return OK;
+    json_object_update_new(item,
+                           json_pack("{s:b, s:b, s:b}", "held", match.is_held, "revoked", match.is_revoked,
+                                     "outlives_lease", credential->lease != NULL && json_object_size(warnings) > 0));
     if (!match.is_held && !origin_match(credential->origin, listing->creators).is_created)
         json_object_set(item, "uncertain", json_true());
     return OK;

@@ -179,7 +179,9 @@ int pki_root_delete(struct request *req)
 {
     json_t *issuers, *keys;
     bool was_default;
-    int rc = item_all(req, &issuer_items, &issuers);
+    int rc = pki_unmount_warnings(req);
+    if (rc == OK)
+        rc = item_all(req, &issuer_items, &issuers);
     for (size_t i = 0; rc == OK && i < json_array_size(issuers); i++)
         rc = item_delete(req, &issuer_items, json_array_get(issuers, i), &was_default);
     if (rc == OK)

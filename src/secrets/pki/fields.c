@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* fields.c — the parameters of requests. */
+#include "core/engine/lease.h"
 #include "secrets/pki/pki_private.h"
 
 #define ISSUER_REF                                                                                                     \
@@ -84,6 +85,7 @@ const struct field pki_role_fields[] = {
     {"ttl", FIELD_DURATION, "Default lifetime of certificates; 0 for the mount's default."},
     {"max_ttl", FIELD_DURATION, "Maximum lifetime of certificates; 0 for the mount's maximum."},
     {"generate_lease", FIELD_BOOL, "Create a lease for each certificate; revoking the lease revokes the certificate."},
+    OUTLIVES_TOKEN_FIELD,
     {"no_store", FIELD_BOOL, "Do not store certificates; they then cannot be found by serial number."},
     {"allow_localhost", FIELD_BOOL, "Allow localhost; default true.", .flags = FIELD_DEFAULT_TRUE},
     {"allowed_domains", FIELD_LIST,
@@ -342,6 +344,7 @@ const struct field pki_revoke_fields[] = {
     {"private_key", FIELD_STRING, "Private key of the certificate in PEM, for revoke-with-key.",
      .flags = FIELD_SENSITIVE | FIELD_MULTILINE},
     {0}};
+const struct field pki_acme_revoke_fields[] = {{"id", FIELD_STRING, "ID of the account or binding."}, {0}};
 const struct field pki_serial_fields[] = {{"serial", FIELD_STRING, "Serial number of the certificate."}, {0}};
 const struct field pki_ocsp_fields[] = {{"request", FIELD_STRING, "OCSP request in base64."}, {0}};
 #define TIDY                                                                                                           \

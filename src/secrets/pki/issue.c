@@ -39,9 +39,9 @@ int signer_open(struct request *req, const json_t *role, struct ca *ret_ca)
 }
 
 /* The certificate is made by the request's own writes, so its lease counts with them. */
-static int grant_lease(struct request *req, X509 *certificate, const json_t *data)
+static int grant_lease(struct request *req, const json_t *role, X509 *certificate, const json_t *data)
 {
-    const struct lease_terms terms = {0};
+    const struct lease_terms terms = {.outlives_token = json_flag(role, "outlives_token", false)};
     int rc = lease_begin(req, &terms, json_pack("{s:O}", "serial_number", json_object_get(data, "serial_number")));
     if (rc != OK)
         return rc;
@@ -59,7 +59,7 @@ static int give(struct request *req, const struct order *order, X509 *certificat
     if (rc == OK && !json_flag(order->role, "no_store", false))
         rc = certificate_store_leaf(req, certificate, json_str(order->ca->issuer, "authority", ""));
     if (rc == OK && json_flag(order->role, "generate_lease", false))
-        rc = grant_lease(req, certificate, data);
+        rc = grant_lease(req, order->role, certificate, data);
     if (rc == OK)
         answer(req, data);
     else
@@ -197,8 +197,9 @@ int pki_sign(struct request *req)
 /* Of a role, only how long it lets certificates live, who signs, and what is kept of them. */
 static int take_terms(struct request *req, json_t *role)
 {
-    static const char *const terms[] = {"ttl",        "max_ttl",          "generate_lease",      "no_store",
-                                        "issuer_ref", "not_before_bound", "not_before_duration", "not_after_bound"};
+    static const char *const terms[] = {
+        "ttl",        "max_ttl",          "generate_lease",      "outlives_token", "no_store",
+        "issuer_ref", "not_before_bound", "not_before_duration", "not_after_bound"};
     const json_t *named;
     if (json_object_get(req->captures, "role") == NULL)
         return OK;

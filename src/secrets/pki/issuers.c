@@ -2,6 +2,7 @@
 /* issuers.c — what an issuer is called, what it may do, and its end. */
 #include <string.h>
 
+#include "core/engine/warning_header.h"
 #include "secrets/pki/pki_private.h"
 
 static const struct {
@@ -284,6 +285,8 @@ int pki_issuer_delete(struct request *req)
         rc = item_delete(req, &issuer_items, issuer, &was_default);
     if (rc == OK)
         rc = issuer_link_all(req);
+    if (rc == OK)
+        rc = warn_of_deleted_issuer(req, issuer);
     if (rc == OK && was_default)
         reply_warn(req, "this was the default issuer: set another one with config/issuers");
     return rc;
@@ -305,6 +308,9 @@ int pki_issuer_revoke(struct request *req)
         rc = issuer_of(req, certificate, &authority);
     if (rc == OK && authority[0] != '\0' && strcmp(authority, json_str(issuer, "authority", "")) != 0)
         rc = revoked_put(req, certificate, authority, CRL_REASON_UNSPECIFIED, revocation_time_ns(req));
+    else if (rc == OK)
+        reply_warn_in_header(req, "no CRL of this mount can list this issuer, so its certificates may be accepted: "
+                                  "revoke it at its parent CA, or remove it from trust stores");
     X509_free(certificate);
     return rc == OK ? reply_issuer(req, issuer) : rc;
 }

@@ -174,6 +174,9 @@ static const struct route routes[] = {
     {"eab/", OP_LIST, pki_acme_bindings_list, 0, "List the unused external account bindings (EABs) for ACME.",
      list_fields, NULL},
     {"eab/:key_id", OP_DELETE, pki_acme_binding_delete, 0, "Delete an unused external account binding.", NULL, NULL},
+    {"revoke-acme", OP_UPDATE, pki_acme_revoke, ROUTE_FREES,
+     "Revoke an ACME account or an unused binding. The account's certificates stay valid.", pki_acme_revoke_fields,
+     NULL},
 
     /* Settings. */
     {"config/acme", OP_READ, pki_config_acme_read, 0, "Read the ACME configuration.", NULL, NULL},
@@ -220,6 +223,7 @@ const struct engine pki_engine = {
     .description = "X.509 certificates",
     .routes = routes,
     .revoke = pki_lease_revoke,
+    .revoke_warnings = pki_lease_warnings,
     .run_timer = tidy_run_timer,
     .no_leases_by_renew = true,
     .tidy = run_hourly,

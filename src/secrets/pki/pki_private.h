@@ -284,6 +284,8 @@ int64_t revocation_time_ns(const struct request *req);
 int revoked_put(struct request *req, X509 *certificate, const char *authority, int reason, int64_t time_ns) MUST_CHECK;
 /* The record of one that was; ERR_NOTFOUND, unsaid. The request's. */
 int revoked_load(struct request *req, const char *serial, json_t **ret_record) MUST_CHECK;
+/* Revokes a stored certificate; OK if there is none. record is unused. */
+int certificate_revoke(struct request *req, const char *serial, const json_t *record) MUST_CHECK;
 
 /*
  * The list of an issuer, in DER, appended: made anew if anything was revoked since, or its time is up. is_delta: the
@@ -309,6 +311,17 @@ EVP_MD_CTX *revocation_context(const struct ca *ca, bool allows_pss);
 /* Signs it and appends it, in DER. */
 int crl_sign(struct request *req, const struct ca *ca, const struct crl_terms *terms, X509_CRL *crl,
              struct buf *ret_der) MUST_CHECK;
+
+/* ---- unlisted.c ---- */
+
+/* Calls lease_warn() if the full CRL does not list this stored certificate, or would not once it is revoked. */
+int warn_if_unlisted(struct request *req, const char *serial) MUST_CHECK;
+/* Call it after the deletion. */
+int warn_of_deleted_issuer(struct request *req, const json_t *issuer) MUST_CHECK;
+/* The hooks of the engine and of its credential store. */
+void pki_lease_warnings(struct request *req, const struct ended_lease *lease);
+void pki_certificate_warnings(struct request *req, const char *serial);
+int pki_unmount_warnings(struct request *req);
 
 /* ---- config.c ---- */
 
@@ -404,6 +417,7 @@ int pki_config_acme_write(struct request *req);
 int pki_acme_binding_new(struct request *req);
 int pki_acme_bindings_list(struct request *req);
 int pki_acme_binding_delete(struct request *req);
+int pki_acme_revoke(struct request *req);
 int pki_acme_directory(struct request *req);
 int pki_acme_nonce(struct request *req);
 int pki_acme_request(struct request *req);
@@ -418,7 +432,7 @@ extern const struct field pki_role_fields[], pki_issue_fields[], pki_sign_fields
     pki_issuer_fields[], pki_key_fields[], pki_key_generate_fields[], pki_key_import_fields[], pki_urls_fields[],
     pki_crl_fields[], pki_crl_combine_fields[], pki_crl_sign_fields[], pki_cluster_fields[], pki_default_fields[],
     pki_revoke_fields[], pki_serial_fields[], pki_acme_fields[], pki_acme_request_fields[], pki_ocsp_fields[],
-    pki_tidy_fields[], pki_auto_tidy_fields[];
+    pki_tidy_fields[], pki_auto_tidy_fields[], pki_acme_revoke_fields[];
 
 /* pki_import.c: data of OpenBao and Vault. */
 extern const struct importer pki_importer;

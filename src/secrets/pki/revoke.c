@@ -3,10 +3,8 @@
 #include <string.h>
 
 #include "base/clock.h"
-#include "core/engine/credential_store.h"
 #include "core/engine/revoke.h"
 #include "crypto/key_parts.h"
-#include "crypto/x509_text.h"
 #include "secrets/pki/pki_private.h"
 
 int revoked_load(struct request *req, const char *serial, json_t **ret_record)
@@ -161,6 +159,8 @@ int pki_revoke(struct request *req)
         rc = check_no_issuer(req, found.serial);
     if (rc == OK)
         rc = revoke(req, &found, &time_ns);
+    if (rc == OK && time_ns != 0)
+        rc = warn_if_unlisted(req, found.serial);
     X509_free(found.certificate);
     if (rc == OK && time_ns == 0)
         reply_warn(req, "the certificate has already expired, so it need not be revoked: nothing was changed");
@@ -171,7 +171,7 @@ int pki_revoke(struct request *req)
 }
 
 /* What was not stored, or has been tidied up, cannot be found, and has ended or will. */
-static int revoke_stored(struct request *req, const char *serial, const json_t *record)
+int certificate_revoke(struct request *req, const char *serial, const json_t *record)
 {
     struct found found = {0};
     int64_t time_ns;
@@ -185,31 +185,5 @@ static int revoke_stored(struct request *req, const char *serial, const json_t *
 
 struct revoke_result pki_lease_revoke(struct request *req, const struct ended_lease *lease)
 {
-    return revoke_result_of(revoke_stored(req, json_str(lease->data, "serial_number", ""), NULL));
+    return revoke_result_of(certificate_revoke(req, json_str(lease->data, "serial_number", ""), NULL));
 }
-
-static int describe_stored(struct request *req, const char *serial, const json_t *record, struct stored_credential *ret)
-{
-    json_t *revoked;
-    int rc = revoked_load(req, serial, &revoked);
-    if (rc != ERR_NOTFOUND)
-        return rc == OK ? ERR_NOTFOUND : rc;
-    X509 *certificate = key_decode_certificate(json_str(record, "der", ""));
-    if (certificate == NULL)
-        return fail(req, ERR_CORRUPT, "the certificate %s is damaged", serial);
-    const char *common_name = x509_name_part(&req->arena, X509_get_subject_name(certificate), NID_commonName);
-    *ret = (struct stored_credential){.issued_s = time_s(X509_get0_notBefore(certificate)),
-                                      .expires_s = time_s(X509_get0_notAfter(certificate)),
-                                      .revoke_path = "revoke",
-                                      .label = common_name};
-    X509_free(certificate);
-    return ret->expires_s > request_clock_s(req) ? OK : ERR_NOTFOUND;
-}
-
-const struct credential_store pki_credential_store = {
-    .type = "certificate",
-    .dir = "certs/",
-    .id_field = "serial_number",
-    .describe = describe_stored,
-    .revoke = revoke_stored,
-};

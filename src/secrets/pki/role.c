@@ -3,11 +3,12 @@
 #include <string.h>
 
 #include "base/format.h"
+#include "core/engine/lease.h"
 #include "core/engine/record.h"
 #include "secrets/pki/extensions.h"
 #include "secrets/pki/pki_private.h"
 
-/* What a role is that says nothing; its members are all that there are, but for subject_order. */
+/* What a role is that says nothing; its members are all that there are, but for two optional ones. */
 static const char usual[] =
     "{\"issuer_ref\": \"default\", \"ttl\": 0, \"max_ttl\": 0, \"generate_lease\": false, \"no_store\": false,"
     "\"allow_localhost\": true, \"allowed_domains\": [], \"allowed_domains_template\": false,"
@@ -92,6 +93,18 @@ static int take_subject_order(struct request *req, json_t *role)
     return is_legacy ? request_require_format(req, FORMAT_2_2, "subject_order") : OK;
 }
 
+static int take_outlives_token(struct request *req, json_t *role)
+{
+    optional_fields_into(req, PARAMETERS("outlives_token"), role);
+    bool is_set = json_flag(role, "outlives_token", false);
+    int rc = is_set ? request_require_format(req, FORMAT_2_6, "outlives_token") : OK;
+    if (rc == OK && is_set && !json_flag(role, "generate_lease", false)) {
+        json_object_del(role, "outlives_token");
+        reply_warn(req, "outlives_token is turned off, because it needs generate_lease");
+    }
+    return rc == OK ? lease_check_outlives_token(req, role, "max_ttl") : rc;
+}
+
 /* A role that was stored with such a flaw can still be updated. */
 static int check_extensions(struct request *req, const json_t *role)
 {
@@ -113,6 +126,8 @@ static int save(struct request *req, json_t *role)
         rc = check_extensions(req, role);
     if (rc == OK)
         rc = take_subject_order(req, role);
+    if (rc == OK)
+        rc = take_outlives_token(req, role);
     if (rc == OK)
         rc = record_save(req, &pki_role_records, capture(req, "name"), role);
     if (rc == OK && (rc = item_find(req, &issuer_items, json_str(role, "issuer_ref", ""), &issuer)) == ERR_INVALID) {

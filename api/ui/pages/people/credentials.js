@@ -15,7 +15,8 @@ const PAUSE_MS = 500;
 
 async function load(id) {
   const all = await search(cursor => read(`identity/entity/id/${id}/credentials`, {cursor}));
-  const live = list => list.filter(({state}) => state !== "verifying");
+  const leased = new Set(all.credentials.flatMap(({names}) => names ?? [])); // a leased certificate is also listed by its serial number
+  const live = list => list.filter(one => one.state !== "verifying" && !(one.type === "certificate" && leased.has(one.id)));
   const warnings = new Map([...all.warnings].filter(([text]) => !/^The entity .* may be the same person/.test(text))); // these warnings have their own panel
   return {...all, id, warnings, credentials: live(all.credentials), secretIdLogins: live(all.secretIdLogins)};
 }
@@ -59,7 +60,7 @@ const listingView = listing => [
   relatedPanel(listing),
   listing.secretIds.length > 0 && secretIdsView(listing),
   listPanel("Created by them, and possibly used by others", listing.credentials.filter(({held, uncertain}) => !held && !uncertain), {isRevocable: true}),
-  listPanel("From logins with a secret ID that they created, and revoked only one by one", listing.secretIdLogins, {isRevocable: true}),
+  listPanel("From logins with a secret ID or certificate that they created, and revoked only one by one", listing.secretIdLogins, {isRevocable: true}),
   listPanel("Created by a former entity of this login, and not revoked with this one", listing.credentials.filter(({uncertain}) => uncertain), {isRevocable: true}),
   listPanel("Held", listing.credentials.filter(({held}) => held)),
 ];

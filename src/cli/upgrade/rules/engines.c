@@ -130,6 +130,31 @@ const struct upgrade_rule upgrade_engine_rules[] = {
          "OCSP responses use the issuer's hash and omit the reason `unspecified`. A full CRL names its delta CRLs. A "
          "retired issuer has the CRL of its reissue. Mounts that pass `If-Modified-Since` may return 304.",
      .page = "using/secrets/pki.md"},
+    {.id = "cert-revoked-entity",
+     .from = UP_TO_0C1B5559,
+     .change = "A `cert` login or renewal gets 400 if its certificate is from a `pki` mount, is revoked, and was "
+               "obtained by an entity that is revoked too. `entity revoke` and `audit search -entity` include the "
+               "logins with certificates that the entity created.",
+     .advice = "If a program still logs in with such a certificate, issue it a new one.",
+     .page = "using/auth/cert.md#revoked-certificates",
+     .mount = "auth/cert",
+     .path = "certs/"},
+    {.id = "pki-acme-creator",
+     .from = UP_TO_0C1B5559,
+     .change = "`entity revoke -created` also revokes the ACME bindings that the entity creates after the upgrade, "
+               "their accounts, and those accounts' certificates. Older bindings and accounts have no creator.",
+     .advice = "Create the bindings of servers with a login that is not a person's.",
+     .page = "using/secrets/pki.md#acme",
+     .mount = "pki",
+     .path = "config/acme",
+     .affects = detect_enabled},
+    {.id = "pki-revocation-reports",
+     .from = UP_TO_0C1B5559,
+     .change = "Revoking a certificate that no full CRL will list comes with a warning, as does removing a CRL's "
+               "issuer or mount. The statuses stay. `entity revoke` counts a leased certificate once, as its lease, "
+               "with the outcome `outlives_lease` if there is such a warning. `audit search -to-rotate` also lists ID "
+               "tokens. `outlives_token` was ignored in `pki` roles; it now takes effect, and needs `max_ttl`.",
+     .page = "using/secrets/pki.md#listing-and-revoking-certificates"},
     {.id = "settings-kept",
      .from = UP_TO_A75B8110,
      .change = "Writes to `sys/config/cors`, `sys/quotas/config` and `identity/mfa/method/totp/…` keep what they leave "

@@ -10,6 +10,7 @@
 #include "core/records/identity/registry.h"
 #include "core/records/lease/lease_grace.h"
 #include "core/records/lease/lease_private.h"
+#include "core/records/lease/lease_warnings.h"
 #include "core/records/mount/mount.h"
 #include "core/records/token/token_private.h"
 #include "storage/txn/txn.h"
@@ -86,9 +87,14 @@ static int revoke_lease(struct request *req, const struct credential *credential
 
 /* ---- Credentials that engines store without a lease ---- */
 
-static const struct credential_store *store_of(const struct mount *mount)
+const struct credential_store *credential_store_of(const struct mount *mount)
 {
     return mount != NULL && mount->engine != NULL && !mount->is_disabled ? mount->engine->credential_store : NULL;
+}
+
+static const char *stored_dir(struct request *req, const struct mount *mount, const struct credential_store *store)
+{
+    return arena_join(&req->arena, MOUNTS_DIR, mount->uuid, "/", store->dir, NULL);
 }
 
 static int load_stored(struct request *req, struct credential *credential)
@@ -96,7 +102,9 @@ static int load_stored(struct request *req, struct credential *credential)
     const char *uuid = credential->dir + strlen(MOUNTS_DIR);
     json_t *record;
     credential->mount = lease_mount(req, arena_strndup(&req->arena, uuid, strcspn(uuid, "/")));
-    const struct credential_store *store = store_of(credential->mount);
+    const struct credential_store *store = credential_store_of(credential->mount);
+    while (store != NULL && strcmp(stored_dir(req, credential->mount, store), credential->dir) != 0)
+        store = store->next;
     if (store == NULL)
         return ERR_NOTFOUND;
     int rc = txn_get(req->txn, arena_join(&req->arena, credential->dir, credential->name, NULL), &record);
@@ -104,6 +112,7 @@ static int load_stored(struct request *req, struct credential *credential)
         return rc;
     request_own(req, record);
     credential->record = record;
+    credential->store = store;
     credential->id = store->id_member != NULL ? json_str(record, store->id_member, "") : credential->name;
     credential->origin = json_pack("{s:O*}", "created_by", json_map_at(record, "created_by"));
     request_own(req, credential->origin);
@@ -131,7 +140,7 @@ static int origin_of_login(struct request *req, const struct mount *mount, const
 
 static int describe_stored(struct request *req, const struct credential *credential, struct details *ret)
 {
-    const struct credential_store *store = credential->mount->engine->credential_store;
+    const struct credential_store *store = credential->store;
     const struct mount *own = req->mount;
     struct stored_credential stored;
     req->mount = credential->mount;
@@ -154,7 +163,33 @@ static int revoke_stored(struct request *req, const struct credential *credentia
 {
     const struct mount *own = req->mount;
     req->mount = credential->mount;
-    int rc = req->mount->engine->credential_store->revoke(req, credential->name, credential->record);
+    int rc = credential->store->revoke(req, credential->name, credential->record);
+    req->mount = own;
+    return rc;
+}
+
+static const json_t *preview_stored(struct request *req, const struct credential *credential)
+{
+    const struct mount *own = req->mount;
+    struct warning_sink *outer = req->warning_sink;
+    struct warning_sink sink = {.is_forecast = true, .is_preview = true, .collected = json_object()};
+    request_own(req, sink.collected);
+    req->mount = credential->mount;
+    req->warning_sink = &sink;
+    credential->store->revoke_warnings(req, credential->name);
+    req->warning_sink = outer;
+    req->mount = own;
+    return sink.collected;
+}
+
+int credential_warn_of_unmount(struct request *req, const struct mount *mount)
+{
+    const struct credential_store *store = credential_store_of(mount);
+    const struct mount *own = req->mount;
+    if (store == NULL || store->unmount_warnings == NULL)
+        return OK;
+    req->mount = mount;
+    int rc = store->unmount_warnings(req);
     req->mount = own;
     return rc;
 }
@@ -162,7 +197,7 @@ static int revoke_stored(struct request *req, const struct credential *credentia
 int credential_login_dir(struct request *req, const struct mount *mount, const char *alias, const char *role,
                          const char **ret_dir)
 {
-    const struct credential_store *store = store_of(mount);
+    const struct credential_store *store = credential_store_of(mount);
     const struct mount *own = req->mount;
     const char *dir;
     if (store == NULL || store->login_dir == NULL)
@@ -171,13 +206,13 @@ int credential_login_dir(struct request *req, const struct mount *mount, const c
     int rc = store->login_dir(req, alias, role, &dir);
     req->mount = own;
     if (rc == OK)
-        *ret_dir = arena_join(&req->arena, MOUNTS_DIR, mount->uuid, "/", store->dir, dir, NULL);
+        *ret_dir = arena_join(&req->arena, stored_dir(req, mount, store), dir, NULL);
     return rc;
 }
 
 int credential_find_secret(struct request *req, const struct mount *mount, const char *secret, const char **ret_name)
 {
-    const struct credential_store *store = store_of(mount);
+    const struct credential_store *store = credential_store_of(mount);
     const struct mount *own = req->mount;
     if (store == NULL || store->find == NULL)
         return ERR_NOTFOUND;
@@ -271,9 +306,8 @@ const json_t *credential_dirs(struct request *req)
     json_t *dirs = json_pack("[s, s]", LEASE_ID_DIR, CREDENTIAL_TOKEN_DIR);
     for (size_t i = 0; i < mount_table_count(req->mounts); i++) {
         const struct mount *mount = mount_table_at(req->mounts, i);
-        const struct credential_store *store = store_of(mount);
-        if (store != NULL)
-            json_array_append_new(dirs, json_sprintf(MOUNTS_DIR "%s/%s", mount->uuid, store->dir));
+        for (const struct credential_store *store = credential_store_of(mount); store != NULL; store = store->next)
+            json_array_append_new(dirs, json_string(stored_dir(req, mount, store)));
     }
     json_t *sorted = json_list_sorted(dirs);
     json_decref(dirs);
@@ -365,6 +399,14 @@ int credential_append(struct request *req, const struct credential *credential, 
     *ret_item = rc == OK ? item_of(req, credential, &details) : NULL;
     json_array_append_new(list, *ret_item);
     return rc == ERR_NOTFOUND ? OK : rc;
+}
+
+const json_t *credential_preview_warnings(struct request *req, const struct credential *credential)
+{
+    if (credential->lease != NULL)
+        return lease_preview_warnings(req, credential->lease);
+    bool can_warn = credential->store != NULL && credential->store->revoke_warnings != NULL;
+    return can_warn ? preview_stored(req, credential) : NULL;
 }
 
 int credential_revoke(struct request *req, const struct credential *credential)

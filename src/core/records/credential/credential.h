@@ -24,11 +24,14 @@ struct credential {
     const struct mount *mount; /* NULL if it is gone */
     json_t *origin;            /* see core/records/identity/origin.h; NULL if unknown */
     const json_t *record;
-    struct lease *lease; /* of CREDENTIAL_LEASE */
+    struct lease *lease;                  /* of CREDENTIAL_LEASE */
+    const struct credential_store *store; /* of CREDENTIAL_STORED */
 };
 
 /* ---- credential.c ---- */
 
+/* The first of a mount's stores; NULL if it has none, or is being disabled. */
+const struct credential_store *credential_store_of(const struct mount *mount);
 /* The namespace's directories that contain credentials, sorted, which puts tokens last. Owned by the request. */
 const json_t *credential_dirs(struct request *req);
 /* Returns ERR_NOTFOUND, without a message, if the record is gone or is a mount's internal lease, such as a timer. */
@@ -55,6 +58,10 @@ int credential_find_secret(struct request *req, const struct mount *mount, const
 /* Appends the credential to a response's list. ret_item is borrowed, and NULL if the credential has ended. */
 int credential_append(struct request *req, const struct credential *credential, json_t *list,
                       json_t **ret_item) MUST_CHECK;
+/* Like lease_preview_warnings(), for any kind. A stored credential may also be revoked already. May return NULL. */
+const json_t *credential_preview_warnings(struct request *req, const struct credential *credential);
+/* Before a mount is disabled: warns the client of the credentials that go on working. */
+int credential_warn_of_unmount(struct request *req, const struct mount *mount) MUST_CHECK;
 /* Revokes the credential in the request's transaction. A lease is handed to the expiry worker. */
 int credential_revoke(struct request *req, const struct credential *credential) MUST_CHECK;
 

@@ -85,6 +85,11 @@ void credential_set_creator(const struct request *req, json_t *record)
         json_object_set_new(record, "created_by", acting_origin(req->token));
 }
 
+void credential_copy_creator(const json_t *from, json_t *record)
+{
+    json_object_set(record, "created_by", creator_of(from));
+}
+
 static void add_creator(json_t *ids, json_t *id)
 {
     if (json_string_length(id) > 0 && json_array_size(ids) < CREATORS_MAX && !json_list_has(ids, json_string_value(id)))
@@ -190,6 +195,26 @@ int origin_check(struct request *req, const json_t *origin)
         if (revocation != NULL && is_revoked(at, revocation, at == origin ? "held" : "created"))
             return fail(req, ERR_DENIED, "permission denied");
     }
+    return OK;
+}
+
+/* A stored record is an origin without an entity of its own. */
+int credential_check_creator(struct request *req, const json_t *record)
+{
+    return origin_check(req, record);
+}
+
+int origin_match_creators(struct request *req, const json_t *origin, struct origin_match *ret_match)
+{
+    json_t *revocations = json_object(), *revocation;
+    request_own(req, revocations);
+    for (const json_t *at = creator_of(origin); at != NULL; at = creator_of(at)) {
+        int rc = load_revocation(req, entity_of(at), &revocation);
+        if (rc != OK)
+            return rc;
+        json_object_set(revocations, entity_of(at), revocation);
+    }
+    *ret_match = origin_match(origin, revocations);
     return OK;
 }
 

@@ -8,9 +8,9 @@
  *   "entity", "generation"                        the entity, and how often it had been revoked at the time
  *   "display_name", "path", "role", "namespace"   the login
  *   "created_by"                                  the origin of whoever created it for somebody else (a chain)
- *   "secret_id_creators"                          the IDs of the entities that created the secret ID of its login.
- *                                                 Revoking them does not revoke the token: production workloads
- *                                                 also log in this way
+ *   "secret_id_creators"                          the IDs of the entities that created the secret ID or certificate of
+ *                                                 its login. Revoking them does not revoke the token: production
+ *                                                 workloads also log in this way
  *
  * identity/revocation/<entity id> has two generation numbers. The entity's own credentials are revoked if their
  * generation is below "held", and those that it created for others if it is below "created". A counter is used because
@@ -58,5 +58,7 @@ struct origin_match {
 };
 /* Matches an origin against a set of entities. `revocations` maps entity ID → revocation record. */
 struct origin_match origin_match(const json_t *origin, const json_t *revocations);
+/* Matches an origin against the stored revocations of its creators. */
+int origin_match_creators(struct request *req, const json_t *origin, struct origin_match *ret_match) MUST_CHECK;
 
 #endif

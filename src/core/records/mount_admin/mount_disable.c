@@ -14,6 +14,7 @@
 #include "core/engine/external.h"
 #include "core/engine/mount_keys.h"
 #include "core/engine/warning_header.h"
+#include "core/records/credential/credential.h"
 #include "core/records/lease/lease.h"
 #include "core/records/lease/lease_warnings.h"
 #include "core/records/mount_admin/mount_private.h"
@@ -148,6 +149,8 @@ int mount_disable(struct request *req, enum engine_kind kind, const char *path)
     int rc = taint(req, path, &uuid);
     if (rc == ERR_NOTFOUND)
         return OK;
+    if (rc == OK)
+        rc = credential_warn_of_unmount(req, mount_table_by_uuid(req->mounts, uuid));
     if (rc == OK)
         rc = request_commit(req);
     return rc == OK ? finish_and_warn(req, path, uuid) : rc;

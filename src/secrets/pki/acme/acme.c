@@ -6,6 +6,8 @@
 
 #include "base/cidr.h"
 #include "base/encoding.h"
+#include "base/format.h"
+#include "core/engine/credential_store.h"
 #include "base/env.h"
 #include "base/secret.h"
 #include "base/str.h"
@@ -223,17 +225,19 @@ int pki_acme_binding_new(struct request *req)
     secret_wipe(key, sizeof key);
     secret_wipe(bytes, sizeof bytes);
     request_own(req, binding);
+    if (request_format(req) >= FORMAT_2_6)
+        credential_set_creator(req, binding);
     json_t *told = describe_binding(req, binding);
     json_object_set_new(told, "id", json_string(id));
     json_object_set(told, "key", json_object_get(binding, "key"));
     reply_data(req, told);
-    return mount_put(req, arena_join(&req->arena, "acme/bindings/", id, NULL), binding);
+    return mount_put(req, arena_join(&req->arena, ACME_BINDINGS, id, NULL), binding);
 }
 
 static int binding_info(struct request *req, const char *id, json_t **ret_info)
 {
     json_t *binding;
-    int rc = mount_get(req, arena_join(&req->arena, "acme/bindings/", id, NULL), &binding);
+    int rc = mount_get(req, arena_join(&req->arena, ACME_BINDINGS, id, NULL), &binding);
     if (rc != OK)
         return rc;
     *ret_info = describe_binding(req, binding);
@@ -243,14 +247,14 @@ static int binding_info(struct request *req, const char *id, json_t **ret_info)
 
 int pki_acme_bindings_list(struct request *req)
 {
-    int rc = mount_names(req, "acme/bindings/", request_names(req));
+    int rc = mount_names(req, ACME_BINDINGS, request_names(req));
     return rc == OK ? reply_names(req, binding_info) : rc;
 }
 
 int pki_acme_binding_delete(struct request *req)
 {
     reply_data(req, NULL);
-    return mount_delete(req, arena_join(&req->arena, "acme/bindings/", capture(req, "key_id"), NULL));
+    return mount_delete(req, arena_join(&req->arena, ACME_BINDINGS, capture(req, "key_id"), NULL));
 }
 
 /* ---- Directories ---- */

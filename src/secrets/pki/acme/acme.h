@@ -22,7 +22,7 @@
  *                                      that is processing has "retry": {"next_ns", "until_ns"}
  *   acme/bindings/<id>                 {"key", "directory", "created_s"}: good for one account
  *
- * in the mount's storage.
+ * in the mount's storage. A binding may have "created_by", which its account and their certificates inherit.
  */
 #ifndef COFFER_SECRETS_PKI_ACME_H
 #define COFFER_SECRETS_PKI_ACME_H
@@ -53,6 +53,9 @@ struct acme {
 };
 
 #define ACME_TTL_MAX_S (90 * 86400) /* of certificates, where config/acme has no max_ttl */
+
+#define ACME_ACCOUNTS "acme/accounts/"
+#define ACME_BINDINGS "acme/bindings/"
 
 /* What handlers return when the answer is there, and a refusal. */
 #define ACME_REFUSED (-1)
@@ -97,6 +100,12 @@ int acme_account_add(struct request *req, const struct acme *acme, const char *t
 int acme_account_new(struct request *req, struct acme *acme);
 int acme_account_change(struct request *req, struct acme *acme);
 int acme_key_change(struct request *req, struct acme *acme);
+
+/* ---- acme_credentials.c ---- */
+
+extern const struct credential_store acme_account_store;
+/* Refuses a binding or account whose creator has been revoked, even before the entity's sweep has reached it. */
+int acme_check_creator(struct request *req, const json_t *record) MUST_CHECK;
 
 /* ---- acme_place.c ---- */
 

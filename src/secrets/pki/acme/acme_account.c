@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/encoding.h"
+#include "core/engine/credential_store.h"
 #include "core/engine/room.h"
 #include "crypto/jwt.h"
 #include "base/secret.h"
@@ -14,7 +15,7 @@
 
 static const char *account_path(struct request *req, const char *id)
 {
-    return arena_join(&req->arena, "acme/accounts/", id, NULL);
+    return arena_join(&req->arena, ACME_ACCOUNTS, id, NULL);
 }
 
 static const char *thumbprint_path(struct request *req, const char *thumbprint)
@@ -121,7 +122,7 @@ static int take_binding(struct request *req, const struct acme *acme, json_t *ac
     const json_t *header = acme_part(req, json_str(jws, "protected", "")),
                  *jwk = acme_part(req, json_str(jws, "payload", ""));
     const char *id = json_str(header, "kid", "");
-    const char *path = arena_join(&req->arena, "acme/bindings/", id, NULL);
+    const char *path = arena_join(&req->arena, ACME_BINDINGS, id, NULL);
     int rc = strlen(id) == 36 && strchr(id, '/') == NULL ? mount_get(req, path, &binding) : ERR_NOTFOUND;
     if (rc != OK && rc != ERR_NOTFOUND)
         return rc;
@@ -135,7 +136,9 @@ static int take_binding(struct request *req, const struct acme *acme, json_t *ac
     if (!is_good)
         return acme_refuse(req, "unauthorized", "failed to verify eab");
     json_object_set(account, "binding", jws);
-    return mount_delete(req, path);
+    credential_copy_creator(binding, account);
+    rc = acme_check_creator(req, binding);
+    return rc == OK ? mount_delete(req, path) : rc;
 }
 
 /* ---- Requests ---- */

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/encoding.h"
+#include "core/engine/credential_store.h"
 #include "core/engine/room.h"
 #include "crypto/jwt.h"
 #include "secrets/pki/acme/acme.h"
@@ -92,6 +93,7 @@ static int keep(struct request *req, const struct acme *acme, const struct ca *c
     if (rc != OK)
         return rc;
     json_object_set(record, "issuer", json_object_get(ca->issuer, "id"));
+    credential_copy_creator(acme->account, record);
     return acme_certificate_assign(req, acme->account_id, *ret_serial, record);
 }
 

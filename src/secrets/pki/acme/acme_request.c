@@ -159,7 +159,7 @@ static int find_account(struct request *req, struct acme *acme, const char *url)
         json_object_get(acme->account, "binding") == NULL)
         return acme_refuse(req, "externalAccountRequired",
                            "the account was created without an external account binding");
-    return OK;
+    return acme_check_creator(req, acme->account);
 }
 
 int acme_take_request(struct request *req, struct acme *acme, enum acme_proof proof)

@@ -1,0 +1,63 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* credential_certificate.c — connects a client certificate to the mount that issued it, and so to its creator. */
+#include <string.h>
+
+#include "core/records/credential/credential.h"
+#include "core/records/mount/mount.h"
+#include "core/records/namespace/namespace.h"
+
+struct search {
+    const X509 *certificate;
+    json_t *record; /* NULL until it is found */
+    bool is_revoked;
+};
+
+static int search_mounts(struct request *req, void *arg)
+{
+    struct search *search = arg;
+    const struct mount *own = req->mount;
+    int rc = ERR_NOTFOUND;
+    for (size_t i = 0; rc == ERR_NOTFOUND && i < mount_table_count(req->mounts); i++) {
+        req->mount = mount_table_at(req->mounts, i);
+        const struct credential_store *store = credential_store_of(req->mount);
+        if (store != NULL && store->find_certificate != NULL)
+            rc = store->find_certificate(req, search->certificate, &search->record, &search->is_revoked);
+    }
+    req->mount = own;
+    return rc == ERR_NOTFOUND ? OK : rc;
+}
+
+/* Searches "a/b/", then "a/", then the root. Searching all namespaces would make each login slow. */
+static int search_upwards(struct request *req, struct search *search)
+{
+    const struct namespace *namespace = req->namespace;
+    int rc = search_mounts(req, search);
+    while (rc == OK && search->record == NULL && !namespace_is_top(namespace)) {
+        size_t len = strlen(namespace->path) - 1;
+        while (len > 0 && namespace->path[len - 1] != '/')
+            len--;
+        rc = namespace_resolve(req, arena_strndup(&req->arena, namespace->path, len), &namespace, &len);
+        if (rc == OK)
+            rc = credential_in_namespace(req, namespace, search_mounts, search);
+    }
+    return rc;
+}
+
+/*
+ * Neither revocation is enough alone. A leased certificate is revoked when its token ends, and programs log in with
+ * such certificates. And a server keeps the certificate that a person created for it, unless that was revoked too.
+ */
+int credential_check_certificate(struct request *req, const X509 *certificate, const json_t **ret_record)
+{
+    struct search search = {.certificate = certificate};
+    struct origin_match match = {0};
+    int rc = search_upwards(req, &search);
+    if (rc == OK && search.record != NULL)
+        rc = origin_match_creators(req, search.record, &match);
+    if (rc != OK)
+        return rc;
+    if (match.is_revoked || (search.is_revoked && match.is_creator_revoked))
+        return fail(req, ERR_INVALID, "the certificate is revoked, and so is the entity that obtained it");
+    *ret_record = search.record;
+    return OK;
+}
