@@ -487,7 +487,7 @@ def test_a_refused_lookup_does_not_count_as_revoked_and_is_not_repeated(holdable
 
 
 def test_the_command_searches_if_an_older_server_ignores_its_lookup(nodes: Any) -> None:
-    team = audited_team(nodes.released(released.NEWEST))
+    team = audited_team(nodes.released("30cebe31"))
     ann = team.log_in("ann", "batch")
     lease = team.lease(ann)
     done = team.cli("entity", "revoke", "ann", binary=nodes.node().binary)
