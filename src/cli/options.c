@@ -2,6 +2,7 @@
 #include "cli/options.h"
 
 #include <assert.h>
+#include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -43,6 +44,8 @@ const struct option_def http_options[] = {
      "Do not verify the server's certificate. Anyone on the network path can then read the traffic.", NULL,
      "SKIP_VERIFY"},
     {"unlock-key", OPTION_TEXT, "Key that unlocks a locked namespace, for \"coffer namespace unlock\".", NULL, NULL},
+    {"wait-for-approval", OPTION_FLAG,
+     "If the request needs approval, wait for it even without a terminal; see \"coffer approval\".", "wait", NULL},
     {"wrap-ttl", OPTION_DURATION,
      "Return the response wrapped in a single-use token with this TTL; see \"coffer unwrap\".", NULL, "WRAP_TTL"},
     {0},
@@ -218,6 +221,14 @@ const struct option_def *option_named_by(const struct command *command, const ch
     return find_option(command, name, strcspn(name, "="));
 }
 
+/* The -wait of `coffer run` takes a duration. Directly before another option or "--", it is the common flag. */
+static const struct option_def *common_flag_before(const char *next, const char *name, size_t len)
+{
+    const struct option_def *def = find_in(http_options, name, len);
+    bool has_value = next[0] != '-' || (next[1] != '-' && !isalpha((unsigned char)next[1]));
+    return def != NULL && def->kind == OPTION_FLAG && !has_value ? def : NULL;
+}
+
 /* Reads the option at argv[0]; ret_used: how many words it took. */
 static int parse_one(struct cli *cli, int argc, char **argv, int *ret_used, struct err *err)
 {
@@ -234,6 +245,9 @@ static int parse_one(struct cli *cli, int argc, char **argv, int *ret_used, stru
         return set_option(cli->options, def, "true", err);
     if (argc < 2)
         return err_set(err, ERR_INVALID, "flag needs an argument: -%s", name);
+    const struct option_def *flag = common_flag_before(argv[1], name, len);
+    if (flag != NULL)
+        return set_option(cli->options, flag, "true", err);
     *ret_used = 2;
     return set_option(cli->options, def, argv[1], err);
 }

@@ -145,6 +145,8 @@ static const struct {
     {400, "invalid accessor", is_approval_command,
      "the request may have expired or been executed, or be in another namespace. \"coffer approval list\" shows the "
      "open ones."},
+    {400, "token owner cannot be approver", NULL,
+     "the request is also yours if you have created the requester's token or secret ID. Somebody else must approve."},
     {400, "needs further approval", NULL,
      "the token stays valid, so try again later. \"coffer approval list\" shows your requests."},
     {400, "replace=true", is_site_command,
@@ -152,7 +154,7 @@ static const struct {
     {403, "has denied the request", NULL, "a denial is final. To try again, send a new request."},
     {403, "needs approval by", waits_only_at_terminal,
      "this command asks for approval only if you type it at a terminal, without redirecting its input or output. In a "
-     "script, use \"coffer read\" or \"coffer write\"."},
+     "script, add -wait."},
     {403, "needs approval by", NULL, "to ask for approval, send the request with \"coffer read\" or \"coffer write\"."},
     {403, "may not approve it", NULL, "\"coffer approval list\" shows the requests that you may approve."},
     {403, "", lacks_token_at_secondary,

@@ -9,17 +9,21 @@
 
 #include "base/clock.h"
 #include "base/duration.h"
+#include "base/str.h"
 #include "cli/client/api.h"
 #include "cli/client/failover.h"
 #include "cli/options.h"
 #include "cli/output/output.h"
 #include "cli/output/printable.h"
 #include "cli/prompt.h"
+#include "http/http.h"
 
 #define PAUSE_MIN_MS      250
 #define PAUSE_MAX_MS      3000 /* each poll is audited */
 #define LOOKUP_TIMEOUT_MS 5000
 #define CLOCK_SKEW_MS     5000
+#define HELD_WARNING      "This request has not been executed."
+#define TOKEN_GONE        "wrapping token is not valid or does not exist"
 
 struct pending {
     const char *token, *accessor; /* of the wrapping token */
@@ -40,12 +44,17 @@ struct waiter {
 
 static volatile sig_atomic_t is_interrupted;
 
+bool pending_waits(struct cli *cli)
+{
+    return option_flag(cli, "wait-for-approval") || prompt_is_attended(cli);
+}
+
 bool pending_is_allowed(struct cli *cli)
 {
     enum hold_mode mode = cli->approval.mode;
     if (cli->approval.instructions.len > 0)
         return false; /* one pending request is all that a command leaves behind */
-    return mode == HOLD_ALWAYS || (mode == HOLD_IF_ATTENDED && prompt_is_attended(cli));
+    return mode == HOLD_ALWAYS || (mode == HOLD_IF_ATTENDED && pending_waits(cli));
 }
 
 /* ---- Messages ---- */
@@ -155,6 +164,33 @@ static int look_up(struct cli *cli, const char *token, const json_t **ret_approv
     return rc;
 }
 
+/* Preserves the status, body and failure of the previous call. */
+static bool is_token_gone(struct cli *cli, const char *token)
+{
+    const struct buf body = cli->body, failure = cli->failure;
+    long status = cli->status;
+    const json_t *unused;
+    cli->body = cli->failure = (struct buf)BUF_INIT;
+    bool is_gone = look_up(cli, token, &unused) != OK && api_rejected_with(cli, TOKEN_GONE);
+    buf_close(&cli->body);
+    buf_close(&cli->failure);
+    cli->body = body;
+    cli->failure = failure;
+    cli->status = status;
+    return is_gone;
+}
+
+/* A denial by policy comes before the approval is spent, and the lookup would replace the header that explains it. */
+void pending_explain_failure(struct cli *cli, const char *wrapping_token)
+{
+    bool is_explained = cli->status == 403 && http_last_header(cli->http, "X-Coffer-Denial") != NULL;
+    if (cli->status < 400 || is_explained || api_rejected_with(cli, TOKEN_GONE) ||
+        api_rejected_with(cli, API_NEEDS_FURTHER_APPROVAL))
+        return;
+    if (is_token_gone(cli, wrapping_token))
+        buf_puts(&cli->failure, "\n\nThe wrapping token is used up. A request that was held needs a new approval.");
+}
+
 /* The server executes a request at most once, so it is safe to try again after an unclear outcome. */
 static int execute_request(struct waiter *waiter)
 {
@@ -168,6 +204,8 @@ static int execute_request(struct waiter *waiter)
         return rc;
     }
     waiter->is_over = !api_rejected_with(cli, API_NEEDS_FURTHER_APPROVAL);
+    if (rc != OK)
+        pending_explain_failure(cli, waiter->request->token);
     if (cli->status == 403)
         cli->status = STATUS_HELD;
     return rc;
@@ -298,6 +336,17 @@ static bool print_for_script(struct cli *cli, json_t *reply)
     return (cli->format == FORMAT_JSON || cli->format == FORMAT_YAML) && output_value(cli, reply) == EXIT_OK;
 }
 
+/* Leaves out the one that only says that the request is held. */
+static void print_further_warnings(struct cli *cli, const json_t *reply)
+{
+    const json_t *warnings = json_list_at(reply, "warnings");
+    for (size_t i = 0; i < json_array_size(warnings); i++) {
+        const char *warning = cli_text(json_array_get(warnings, i));
+        if (!str_starts_with(warning, HELD_WARNING))
+            fprintf(stderr, "Warning: %s\n\n", printable_line(cli, warning));
+    }
+}
+
 int pending_resolve(struct cli *cli)
 {
     static const char key[] = "\"needs_approval\"";
@@ -312,7 +361,8 @@ int pending_resolve(struct cli *cli)
                                     .path = json_str(info, "creation_path", ""),
                                     .needs = json_str(info, "needs_approval", ""),
                                     .expires_ms = clock_wall_ms() + MIN(json_int(info, "ttl", 0), INT32_MAX) * 1000};
-    if (prompt_is_attended(cli))
+    print_further_warnings(cli, reply);
+    if (pending_waits(cli))
         return wait_for_approval(cli, &request);
     return leave_pending(cli, &request, "the request is held for approval, and has not been executed",
                          print_for_script(cli, reply) ? "WRAPPING_TOKEN" : request.token);

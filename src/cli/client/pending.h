@@ -3,7 +3,7 @@
  * pending.h — requests that the server holds for approval. api.c passes every successful response through here, so no
  * command can mistake a pending request for one that was executed.
  *
- * For a person at a terminal, the call waits for the approvers, executes the request, and returns its response.
+ * At a terminal or with -wait, the call waits for the approvers, executes the request, and returns its response.
  * Otherwise the call fails, and cli->approval.instructions says how to collect the response later.
  */
 #ifndef COFFER_CLI_CLIENT_PENDING_H
@@ -14,6 +14,8 @@
 /* cli->status after a request that is pending, denied or expired. No command retries or falls back after it. */
 #define STATUS_HELD 202
 
+/* Whether the command waits for approvers. */
+bool pending_waits(struct cli *cli);
 /* Whether the server may hold the next request. If not, it refuses one that needs approval. */
 bool pending_is_allowed(struct cli *cli);
 
@@ -21,6 +23,9 @@ bool pending_is_allowed(struct cli *cli);
 int pending_resolve(struct cli *cli) MUST_CHECK;
 /* Waits for a request that was held earlier, and executes it. Leaves its response in cli->body. */
 int pending_resume(struct cli *cli, const char *wrapping_token) MUST_CHECK;
+
+/* Call it after a failed unwrap. If that has used up the wrapping token, it says so in cli->failure. */
+void pending_explain_failure(struct cli *cli, const char *wrapping_token);
 
 /* "1 of 2 for security (bob)", for each factor of a request as the server describes it. Safe to print. */
 const char *pending_progress(struct cli *cli, const json_t *approval);

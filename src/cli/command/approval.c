@@ -111,6 +111,8 @@ static void print_approval(struct cli *cli, const json_t *approval)
     output_table(&table);
     if (parameters != NULL)
         printf("\nParameters:\n%s\n", printable_json(cli, parameters));
+    if (json_flag(approval, "request_data_hidden", false))
+        puts("\nThe request has parameters. Seeing them needs \"update\" on sys/control-group/request.");
 }
 
 static int send_accessor(struct cli *cli, const char *path, const char *reason, json_t **ret_reply)
@@ -181,8 +183,8 @@ static int approval_deny(struct cli *cli)
 const struct command approval_commands[] = {
     {"approval", NULL, "Approve or deny requests that are held for approval", "",
      "A policy rule with a control_group holds a request until other people have approved it. The requester uses the "
-     "usual command, and can give a -reason. On a terminal, that command waits. In a script, it exits with status 2, "
-     "and \"coffer unwrap\" executes the request once it is approved.\n\n"
+     "usual command, and can give a -reason. On a terminal or with -wait, that command waits. Otherwise it exits with "
+     "status 2, and \"coffer unwrap\" executes the request once it is approved.\n\n"
      "$ coffer read -reason=\"restore the database\" aws/creds/admin\n"
      "$ coffer approval list\n"
      "$ coffer approval approve ACCESSOR\n",

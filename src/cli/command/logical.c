@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cli/client/api.h"
+#include "cli/client/pending.h"
 #include "cli/command/second_factor.h"
 #include "cli/data_args.h"
 #include "cli/options.h"
@@ -133,9 +134,11 @@ static int logical_unwrap(struct cli *cli)
         api_set_token(cli, token);
     api_stop_wrapping(cli);
     int rc = api_write(cli, "sys/wrapping/unwrap", body, &secret);
-    if (api_rejected_with(cli, API_NEEDS_FURTHER_APPROVAL) && prompt_is_attended(cli)) {
+    if (api_rejected_with(cli, API_NEEDS_FURTHER_APPROVAL) && pending_waits(cli)) {
         api_set_token(cli, strcmp(own_token, token) != 0 ? own_token : ""); /* other uses would cancel the request */
         rc = api_resume(cli, token, &secret);
+    } else if (rc != OK) {
+        pending_explain_failure(cli, token);
     }
     if (rc != OK)
         return cli_fail(cli, "Error unwrapping");
@@ -199,8 +202,8 @@ const struct command logical_commands[] = {
     {"unwrap", logical_unwrap, "Unwrap a wrapped response", "[TOKEN]",
      "Returns the response that was wrapped with -wrap-ttl. This works only once: if it fails, somebody else may have "
      "unwrapped the response before you. Without TOKEN, the token in use is unwrapped.\n\n"
-     "With the token of a request that was held for approval, it executes that request. On a terminal, it first waits "
-     "for the approvers.\n\n"
+     "With the token of a request that was held for approval, it executes that request. On a terminal or with -wait, it "
+     "first waits for the approvers.\n\n"
      "$ coffer token create -wrap-ttl=5m -policy=app\n"
      "$ coffer unwrap WRAPPING_TOKEN\n",
      NULL, 0, 1, COMMAND_FIELD},

@@ -103,7 +103,9 @@ static const struct option_def run_options[] = {
      "static roles of plugins. 0 means never. The default is 5s, or 0 if the token may have limited uses.",
      NULL, NULL},
     {"wait", OPTION_DURATION,
-     "How long to wait at the start for a server that is unreachable or sealed. The default is 15s.", NULL, NULL},
+     "How long to wait at the start for a server that is unreachable or sealed. The default is 15s. Without a "
+     "duration, -wait means -wait-for-approval.",
+     NULL, NULL},
     IAM_WAIT_OPTION,
     {0},
 };
