@@ -44,14 +44,27 @@ static int check_names(const json_t *block, const char *key, struct err *err)
     return is_valid ? OK : err_set(err, ERR_INVALID, "%s must be a list of names", key);
 }
 
-static int parse_ttl(const json_t *value, int64_t *ret_ttl_s, struct err *err)
+/* 0 if it is absent. */
+static int parse_duration(const json_t *group, const char *key, int64_t *ret_ttl_s, struct err *err)
 {
+    const json_t *value = json_object_get(group, key);
     int64_t ttl_s = json_integer_value(value);
     bool is_valid = value == NULL || json_is_integer(value) ||
                     (json_is_string(value) && duration_parse_s(json_string_value(value), &ttl_s) == OK);
     if (!is_valid || ttl_s < 0 || ttl_s > DURATION_S_MAX)
-        return err_set(err, ERR_INVALID, "invalid ttl: write it like 3600, \"90m\" or \"4h\"");
-    *ret_ttl_s = ttl_s > 0 ? ttl_s : CONTROL_GROUP_TTL_DEFAULT_S;
+        return err_set(err, ERR_INVALID, "invalid %s: write it like 3600, \"90m\" or \"4h\"", key);
+    *ret_ttl_s = ttl_s;
+    return OK;
+}
+
+static int parse_ttl(const json_t *group, int64_t *ret_ttl_s, struct err *err)
+{
+    int64_t ttl_s = 0, max_ttl_s = 0;
+    int rc = parse_duration(group, "ttl", &ttl_s, err);
+    if (rc != OK || (rc = parse_duration(group, "max_ttl", &max_ttl_s, err)) != OK)
+        return rc;
+    ttl_s = ttl_s > 0 ? ttl_s : CONTROL_GROUP_TTL_DEFAULT_S;
+    *ret_ttl_s = max_ttl_s > 0 && max_ttl_s < ttl_s ? max_ttl_s : ttl_s;
     return OK;
 }
 
@@ -166,17 +179,22 @@ int control_group_parse(json_t *value, json_t *factors, struct err *err)
     json_t *group = single_block(value);
     const json_t *self = json_object_get(group, "self_auth_allowed");
     struct parser parser = {.group = group, .factors = factors, .err = err};
-    int rc =
-        check_keys(group, "control_group", KEYS("factor", "ttl", "controlled_capabilities", "self_auth_allowed"), err);
+    int rc = check_keys(group, "control_group",
+                        KEYS("factor", "ttl", "max_ttl", "controlled_capabilities", "self_auth_allowed"), err);
     if (rc != OK)
         return rc;
     if (self != NULL && !json_is_boolean(self))
         rc = err_set(err, ERR_INVALID, "self_auth_allowed must be true or false");
     if (rc == OK)
-        rc = parse_ttl(json_object_get(group, "ttl"), &parser.ttl_s, err);
+        rc = parse_ttl(group, &parser.ttl_s, err);
     if (rc == OK)
         rc = parse_factors(&parser, json_object_get(group, "factor"));
     return rc == OK ? OK : err_wrap(err, "control_group");
+}
+
+bool control_group_has_max_ttl(json_t *value)
+{
+    return json_object_get(single_block(value), "max_ttl") != NULL;
 }
 
 /* ---- Using them ---- */

@@ -66,15 +66,46 @@ static int refuse_outsider(struct request *req)
     return fail(req, ERR_DENIED, "permission denied: you have not made this request, and may not approve it");
 }
 
+/* ---- The caller's policies. The inbox needs no rule, so it asks for those of sys/control-group/ itself ---- */
+
+static int has_rule_in(struct request *req, const struct namespace *namespace, const char *path, const json_t *body,
+                       bool *ret_has)
+{
+    const struct namespace *was = namespace_visit(req, namespace);
+    int rc = request_would_be_allowed(req, OP_UPDATE, path, body, ret_has);
+    namespace_visit(req, was);
+    return rc;
+}
+
+/* Those routes find a request both from the namespace that the caller has addressed, and from that of its token. */
+static int has_rule(struct request *req, const struct approval *approval, const char *path, bool *ret_has)
+{
+    json_t *body = json_pack("{s:s}", "accessor", approval->token->accessor);
+    int rc = has_rule_in(req, req->namespace, path, body, ret_has);
+    if (rc == OK && !*ret_has)
+        rc = has_rule_in(req, req->token->namespace, path, body, ret_has);
+    json_decref(body);
+    return rc;
+}
+
+/* Other tokens of the same entity may have been made for a job that is to see no secret. */
+static int may_see_body(struct request *req, const struct approval *approval, bool *ret_may)
+{
+    *ret_may = approval_is_by_caller(req, approval);
+    return *ret_may ? OK : has_rule(req, approval, "control-group/request", ret_may);
+}
+
 /* ---- Showing ---- */
 
-static json_t *describe_for_caller(struct request *req, const struct approval *approval,
-                                   const struct approval_role *role)
+/* Adds to the object `data`. */
+static int describe_for_caller(struct request *req, const struct approval *approval, const struct approval_role *role,
+                               json_t *data)
 {
-    json_t *data = approval_describe(req, approval);
-    bool is_awaited = approval->state == APPROVAL_PENDING && role->may_approve && !role->has_approved;
-    json_object_update_new(data, json_pack("{s:b, s:b}", "own", role->is_requester, "can_approve", is_awaited));
-    return data;
+    bool can_approve = approval->state == APPROVAL_PENDING && role->may_approve && !role->has_approved;
+    int rc = can_approve ? has_rule(req, approval, "control-group/authorize", &can_approve) : OK;
+    json_object_update_new(data, approval_describe(req, approval));
+    json_object_update_new(data, json_pack("{s:b, s:b}", "own", role->is_requester, "can_approve", can_approve));
+    return rc;
 }
 
 /* OpenBao spells it "ID", and Vault "id". */
@@ -128,32 +159,68 @@ static int add_requester(struct request *req, const struct approval *approval, j
     return rc == ERR_NOTFOUND ? OK : rc;
 }
 
-int sys_approval_lookup(struct request *req)
+static int add_body(struct request *req, const struct approval *approval, bool is_shown, json_t *data)
+{
+    json_t *request;
+    int rc = approval_load_request(req, approval, &request);
+    if (rc != OK)
+        return rc;
+    json_t *body = json_object_get(request, "data");
+    json_object_set(data, "request_data", json_object_size(body) > 0 && is_shown ? body : json_null());
+    if (json_object_size(body) > 0 && !is_shown)
+        json_object_set_new(data, "request_data_hidden", json_true());
+    return OK;
+}
+
+static int show_request(struct request *req, bool has_rule_for_body)
 {
     struct approval approval;
     struct approval_role role;
-    json_t *request;
+    bool shows_body = has_rule_for_body;
     int rc = find_approval(req, &approval, &role);
     if (rc != OK || !may_see(req, &approval, &role))
         return rc != OK ? rc : refuse_outsider(req);
-    if ((rc = approval_load_request(req, &approval, &request)) != OK)
+    if (!shows_body && (rc = may_see_body(req, &approval, &shows_body)) != OK)
         return rc;
-    json_t *data = describe_for_caller(req, &approval, &role), *body = json_object_get(request, "data");
-    json_object_set(data, "request_data", json_object_size(body) > 0 ? body : json_null());
+    json_t *data = json_object();
     reply_data(req, data);
-    return add_requester(req, &approval, data);
+    rc = describe_for_caller(req, &approval, &role, data);
+    if (rc == OK)
+        rc = add_requester(req, &approval, data);
+    return rc == OK ? add_body(req, &approval, shows_body, data) : rc;
 }
 
-static int add_if_visible(struct request *req, struct approval *approval, void *key_info)
+int sys_control_group_request(struct request *req)
 {
+    return show_request(req, true);
+}
+
+int sys_approval_lookup(struct request *req)
+{
+    return show_request(req, false);
+}
+
+struct inbox {
+    const struct namespace *addressed;
+    json_t *key_info;
+};
+
+static int add_if_visible(struct request *req, struct approval *approval, void *arg)
+{
+    const struct inbox *inbox = arg;
     struct approval_role role;
     int rc = request_in_time(req);
     if (rc == OK)
         rc = approval_evaluate(req, approval);
     if (rc == OK)
         rc = approval_role_of_caller(req, approval, &role);
-    if (rc == OK && may_see(req, approval, &role))
-        json_object_set_new(key_info, approval->token->accessor, describe_for_caller(req, approval, &role));
+    if (rc != OK || !may_see(req, approval, &role))
+        return rc;
+    json_t *data = json_object();
+    json_object_set_new(inbox->key_info, approval->token->accessor, data);
+    const struct namespace *was = namespace_visit(req, inbox->addressed);
+    rc = describe_for_caller(req, approval, &role, data);
+    namespace_visit(req, was);
     return rc;
 }
 
@@ -164,7 +231,7 @@ int sys_approvals_list(struct request *req)
     const char *accessor;
     bool may_see_any = req->token->is_root || req->token->entity_id[0] != '\0';
     const struct namespace *was = namespace_visit(req, req->token->is_root ? req->namespace : req->token->namespace);
-    int rc = may_see_any ? approval_each(req, add_if_visible, key_info) : OK;
+    int rc = may_see_any ? approval_each(req, add_if_visible, &(struct inbox){was, key_info}) : OK;
     namespace_visit(req, was);
     json_object_foreach(key_info, accessor, unused)
         json_array_append_new(keys, json_string(accessor));
@@ -225,15 +292,22 @@ int sys_approval_authorize(struct request *req)
     return rc;
 }
 
+/* Another login of the requester may withdraw a request, but a token that has nothing to do with it may not. */
+static int may_withdraw(struct request *req, const struct approval *approval, bool *ret_may)
+{
+    int rc = may_see_body(req, approval, ret_may);
+    return rc == OK && !*ret_may ? approval_caller_could_ask(req, approval, ret_may) : rc;
+}
+
 /* Whoever may approve may deny, so that imported policies need no new rule. */
 static int check_may_deny(struct request *req, const struct approval *approval, const struct approval_role *role)
 {
-    bool is_allowed = role->is_requester;
+    bool is_allowed = false;
     if (!may_see(req, approval, role))
         return refuse_outsider(req);
-    json_t *body = json_pack("{s:s}", "accessor", approval->token->accessor);
-    int rc = is_allowed ? OK : request_would_be_allowed(req, OP_UPDATE, "control-group/authorize", body, &is_allowed);
-    json_decref(body);
+    int rc = role->is_requester ? may_withdraw(req, approval, &is_allowed) : OK;
+    if (rc == OK && !is_allowed)
+        rc = has_rule(req, approval, "control-group/authorize", &is_allowed);
     if (rc == OK && !is_allowed)
         return fail(req, ERR_DENIED, "permission denied: denying needs \"update\" on sys/control-group/authorize");
     return rc;

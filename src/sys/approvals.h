@@ -7,6 +7,7 @@
 
 int sys_approvals_list(struct request *req);
 int sys_approval_lookup(struct request *req);
+int sys_control_group_request(struct request *req);
 int sys_approval_authorize(struct request *req);
 int sys_approval_deny(struct request *req);
 int sys_control_group_config_read(struct request *req);

@@ -448,12 +448,14 @@ static const struct route routes[] = {
 
     {"control-group/authorize", OP_UPDATE, sys_approval_authorize, ROUTE_NAMESPACED | ROUTE_NO_HOLD,
      "Approve a held request.", sys_approval_fields, NULL},
-    {"control-group/request", OP_UPDATE, sys_approval_lookup, ROUTE_NAMESPACED | ROUTE_NO_HOLD | ROUTE_READ_ONLY,
+    {"control-group/request", OP_UPDATE, sys_control_group_request, ROUTE_NAMESPACED | ROUTE_NO_HOLD | ROUTE_READ_ONLY,
      "Read a held request that you have made or may approve, with its parameters.", sys_approval_fields, NULL},
     {"approvals/", OP_LIST, sys_approvals_list, INBOX | ROUTE_OPTIONAL,
      "List the held requests that you have made or may approve. It needs no rule.", NULL, NULL},
     {"approvals/lookup", OP_UPDATE, sys_approval_lookup, INBOX | ROUTE_READ_ONLY,
-     "The same as sys/control-group/request, but it needs no rule.", sys_approval_fields, NULL},
+     "Like sys/control-group/request, but it needs no rule. Only the token that asked, or one with a rule for that "
+     "path, gets the parameters; others get request_data_hidden.",
+     sys_approval_fields, NULL},
     {"approvals/deny", OP_UPDATE, sys_approval_deny, INBOX | ROUTE_FREES,
      "Deny a held request for good, or withdraw your own. Whoever may approve it may deny it.",
      sys_approval_deny_fields, NULL},

@@ -119,7 +119,8 @@ def test_a_malformed_control_group_is_refused(team: Team) -> None:
         (READ_A.replace("approvals", "aprovals"), 'invalid key "aprovals"'),
         *((controlled("kv/a", "read", factor(approvals=count)), "approvals must be") for count in (0, -1, 101)),
         (controlled("kv/a", "read", factor(controls="reed")), 'invalid capability "reed"'),
-        (controlled("kv/a", group="max_ttl = 1"), 'invalid key "max_ttl"'),
+        (controlled("kv/a", group="min_ttl = 1"), 'invalid key "min_ttl"'),
+        (controlled("kv/a", group='max_ttl = "soon"'), "invalid max_ttl"),
         (controlled("kv/a", group='ttl = "soon"'), "invalid ttl"),
         (controlled("kv/a", group="ttl = -1"), "invalid ttl"),
         (controlled("kv/a", group='self_auth_allowed = "no"'), "true or false"),
@@ -173,6 +174,30 @@ def test_members_of_subgroups_and_of_groups_named_by_id_count(team: Team, office
     approved(alice.client.read("kv/a"), carol)
 
 
+def test_max_ttl_in_a_control_group_only_shortens_its_ttl(office: Office, alice: Person) -> None:
+    for group, ttl in ('max_ttl = "2h"', 2 * HOUR), ('max_ttl = "72h"', 24 * HOUR), ('ttl = "3h"\nmax_ttl = 3600', HOUR), ('ttl = "1h"\nmax_ttl = "2h"', HOUR):
+        office.set_policy("alice", controlled("kv/a", group=group))
+        assert ask(alice).ttl == ttl, group
+
+
+def test_a_request_with_too_few_possible_approvers_is_held_with_a_warning(team: Team, office: Office, bob: Person) -> None:
+    def is_warned(*factors: str, group: str = "") -> bool:
+        office.set_policy("alice", controlled("kv/a", "read", *factors, group=group))
+        answer = alice.client.read("kv/a")
+        held(answer)
+        return any("cannot be approved yet" in warning for warning in answer.json["warnings"])
+
+    alice, carol = office.person("alice", groups="security"), office.person("carol", groups="night leads")
+    night = team.admin.read("identity/group/name/night").ok(200).data["id"]
+    team.admin.write("identity/group/name/security", member_group_ids=[night]).ok()
+    team.admin.write("identity/group", name="directory", type="external").ok()
+    assert not is_warned(factor("security", 2)) and not is_warned(factor("securty leads")) and not is_warned(factor("directory", 5))
+    assert is_warned(factor("securty")) and is_warned(factor("security leads", 3)) and is_warned(factor(), factor("leads", 2))
+    assert not is_warned(factor("security", 3), group="self_auth_allowed = true")
+    team.admin.write(f"identity/entity/id/{carol.entity_id}", disabled=True).ok()
+    assert is_warned(factor("security", 2))
+
+
 def test_max_ttl_limits_how_long_a_request_is_held_also_in_namespaces_below(team: Team, alice: Person, bob: Person) -> None:
     config = "sys/config/control-group"
     team.admin.write(config, max_ttl="2h").ok(204)
@@ -218,6 +243,30 @@ def test_nobody_gets_a_second_identity_by_creating_a_token_for_another_entity(te
     office.join(puppet, "security")
     puppet.approve(ask(alice)).refused(400, "somebody else has created")
     alice.approve(ask(puppet)).refused(400, "token owner cannot be approver")
+
+
+def log_in_with_own_secret_id(team: Team, person: Person, policies: str) -> Person:
+    team.admin.write("auth/approle/role/app", role_id="app", token_policies=policies).ok()
+    secret_id = person.client.write("auth/approle/role/app/secret-id").ok(200).data["secret_id"]
+    auth = team.anonymous.write("auth/approle/login", role_id="app", secret_id=secret_id).ok(200).auth
+    return Person("app", auth["entity_id"], team.client(auth["client_token"]))
+
+
+def test_whoever_created_the_requesters_secret_id_cannot_approve(team: Team, office: Office, bob: Person) -> None:
+    kim = office.person("kim", rule("auth/approle/role/app/secret-id", "update"), "security")
+    app = log_in_with_own_secret_id(team, kim, team.policy(READ_A + MAY_CREATE_TOKENS))
+    for requester in app, with_token(app, child(app.client)):
+        request = ask(requester)
+        kim.approve(request).refused(400, "token owner")
+        assert bob.approve(request).ok(200).data["approved"]
+
+
+def test_a_login_with_the_requesters_secret_id_cannot_approve(team: Team, office: Office, alice: Person) -> None:
+    kim = office.person("kim", READ_A + rule("auth/approle/role/app/secret-id", "update"))
+    bot = log_in_with_own_secret_id(team, kim, "approver")
+    office.join(bot, "security")
+    bot.approve(ask(kim)).refused(400, "token owner")
+    assert bot.approve(ask(alice)).ok(200).data["approved"]
 
 
 def test_the_unwrap_returns_the_current_data_and_the_lease_ends_with_the_requesters_token(team: Team, office: Office, bob: Person) -> None:
@@ -579,6 +628,55 @@ def test_an_approved_creation_hands_out_more_rights(team: Team, office: Office, 
     assert team.client(token).read("kv/a").ok(200).data == SECRET
 
 
+@pytest.mark.parametrize("path", ["kv/a", "kv/{{identity.entity.metadata.none}}"])
+def test_an_approved_creation_sheds_only_what_its_approvers_could_approve(team: Team, office: Office, bob: Person, path: str) -> None:
+    wide = team.policy(rule("kv/*", "read"))
+    team.admin.write("auth/token/roles/direct", allowed_policies=wide, orphan=True).ok()
+    team.admin.write("auth/token/roles/indirect", allowed_policies=team.policy(rule("auth/token/create/direct", "update")), orphan=True).ok()
+    alice = office.person("alice", controlled(path, "read", factor(approvals=2)) + controlled("auth/token/create/*", "update", factor("peers")))
+    peer, carol = office.person("peer", groups="peers"), office.person("carol", groups="peers security")
+    office.join(bob, "peers")
+    for role, (approvers, status) in itertools.product(["direct", "indirect"], [([peer], 403), ([bob], 403), ([bob, peer], 403), ([bob, carol], 200)]):
+        request = held(alice.client.write(f"auth/token/create/{role}"))
+        for approver in approvers:
+            approver.approve(request).ok(200)
+        answer = alice.unwrap(request)
+        assert answer.status == status and (status == 200 or ESCAPES in answer.errors[0]), (role, approvers, answer)
+
+
+def test_an_administrator_of_a_namespace_below_escapes_only_control_groups_that_reach_there(team: Team, office: Office) -> None:
+    team.admin.write("sys/namespaces/inner").ok()
+    inner = f"{team.name}/inner"
+    team.admin.within(inner, team.admin.token).write("sys/policies/acl/all", policy=rule("*", EVERYTHING)).ok()
+    team.admin.within(inner, team.admin.token).write("sys/policies/acl/roles", policy=rule("auth/token/*", "update")).ok()
+    alice = office.person("alice")
+    for path, status in ("kv/a", 200), ("innermost/kv/a", 200), ("inner/kv/a", 403), ("+/kv/a", 403), ("inner/deep/kv/*", 403):
+        office.set_policy("alice", rule("*", EVERYTHING) + controlled(path))
+        for policy in "all", "roles":
+            assert alice.client.within(inner, alice.client.token).write("auth/token/create", policies=[policy]).status == status, (path, policy)
+
+
+def test_a_role_with_globs_or_exclusions_gives_the_policies_that_fit_it(team: Team, office: Office) -> None:
+    for name, text in ("job-a", rule("kv/b", "read")), ("wide", rule("kv/*", "read")), ("server", rule("auth/token/create/jobs", "update")), (
+            "writer", rule("sys/policies/acl/job-*", "update")):
+        office.set_policy(name, text)
+    alice = office.person("alice", READ_A + rule("auth/token/create-orphan", "update"), token_policies=["alice", "server", "writer"])
+    for role, policies, status in [
+        ({"allowed_policies_glob": "job-*"}, ["server"], 200),
+        ({"allowed_policies_glob": "job-*"}, ["server", "writer"], 403),
+        ({"allowed_policies_glob": "job-*,wi*"}, ["server"], 403),
+        ({"allowed_policies_glob": "job-*", "allowed_policies": "wide"}, ["server"], 403),
+        ({"allowed_policies_glob": "job-*,wi*", "disallowed_policies": "wide"}, ["server"], 200),
+        ({"allowed_policies_glob": "job-*", "allowed_entity_aliases": "x"}, ["server"], 403),
+        ({"disallowed_policies": "server,admin,writer,wide"}, ["server"], 200),  # "alice" keeps its control group
+        ({"disallowed_policies": "server,admin,writer"}, ["server"], 403),
+        ({"disallowed_policies_glob": "w*"}, ["server"], 403),
+    ]:
+        team.admin.delete("auth/token/roles/jobs").ok()
+        team.admin.write("auth/token/roles/jobs", **role).ok()
+        assert alice.client.write("auth/token/create-orphan", policies=policies).status == status, (role, policies)
+
+
 def test_of_random_rules_exactly_those_that_free_a_controlled_path_are_refused(team: Team, office: Office) -> None:
     """The oracle is the server's verdict on every path of up to four segments. No rule names "z" or ends in it."""
     rng = random.Random(1)
@@ -635,6 +733,16 @@ def test_a_move_neither_reads_nor_writes_a_controlled_path(team: Team, office: O
     unwrap(team, approved(alice.client.write("sys/kv/move", **{"from": "kv/a", "to": "kv/b"}), bob)).refused(403)
 
 
+def test_an_approved_move_may_touch_the_paths_that_its_approvers_control(team: Team, office: Office, bob: Person) -> None:
+    alice = office.person("alice")
+    move = {"from": "kv/a", "to": "kv/b"}
+    office.set_policy("alice", controlled("*", EVERYTHING) + controlled("kv/a", "read delete", factor(approvals=2)))
+    unwrap(team, approved(alice.client.write("sys/kv/move", **move), bob)).refused(403, "this move needs")
+    office.set_policy("alice", controlled("*", EVERYTHING))
+    unwrap(team, approved(alice.client.write("sys/kv/move", **move), bob)).ok(204)
+    assert team.admin.read("kv/b").ok(200).data == SECRET
+
+
 def test_a_filtered_list_omits_controlled_names_and_a_controlled_folder_is_not_listed(team: Team, office: Office) -> None:
     for path in "kv/b", "kv/x/private/c", "kv/x/public/c":
         team.admin.write(path, x="1").ok()
@@ -672,6 +780,44 @@ def test_only_the_requester_and_possible_approvers_see_a_request(team: Team, off
         outsider.deny(request).refused(403)
     office.leave(bob, "security")
     bob.show(request).refused(403)
+
+
+def body_for(client: Client, request: Held) -> dict | None:
+    data = client.write("sys/approvals/lookup", accessor=request.accessor).ok(200).data
+    assert data.get("request_data_hidden", False) == (data["request_data"] is None)
+    return data["request_data"]
+
+
+@pytest.mark.parametrize("kind", ["service", "batch"])
+def test_the_body_is_shown_only_to_the_token_that_asked_and_to_tokens_with_the_rule(team: Team, office: Office, kind: str) -> None:
+    alice = office.person("alice", controlled("kv/a", "update") + MAY_CREATE_TOKENS, token_policies="alice")
+    bob = office.person("bob", MAY_CREATE_TOKENS, "security")
+    asker, sibling = child(alice.client, type=kind), child(alice.client, type=kind)
+    request = held(asker.write("kv/a", **SECRET))
+    others = [sibling, alice.client, office.log_in("alice"), child(bob.client, policies=["bob"]),
+              office.person("carol", rule("sys/control-group/request", "deny"), "security").client,
+              office.person("dave", controlled("sys/control-group/request", "update"), "security").client]
+    for _ in "pending", "denied":
+        assert [body_for(client, request) for client in (asker, bob.client, team.root)] == [SECRET] * 3
+        assert [body_for(client, request) for client in others] == [None] * len(others)
+        bob.deny(request)
+
+
+def test_a_request_waits_only_for_tokens_that_may_approve_it_from_either_namespace(team: Team, office: Office, bob: Person) -> None:
+    team.admin.write("sys/namespaces/inner").ok()
+    request = held(office.person("alice", controlled("kv/a", "update")).client.write("kv/a", **SECRET))
+    assert not office.person("carol", groups="security", token_policies="default").inbox()[request.accessor]["can_approve"]
+    dave = office.person("dave", rule("inner/sys/control-group/*", "update"), "security", token_policies="dave")
+    for approver in bob, dave:
+        below = with_token(approver, approver.client.within(f"{team.name}/inner", approver.client.token))
+        assert below.inbox()[request.accessor]["can_approve"] and body_for(below.client, request) == SECRET
+
+
+def test_another_login_withdraws_a_request_but_a_token_for_another_job_does_not(team: Team, office: Office) -> None:
+    alice = office.person("alice", READ_A + MAY_CREATE_TOKENS, token_policies=["alice", "ci"])
+    request = ask(alice)
+    with_token(alice, child(alice.client, policies=["ci"])).deny(request).refused(403)
+    with_token(alice, office.log_in("alice")).deny(request).ok(204)
 
 
 def test_the_inbox_needs_no_rule_but_obeys_a_denial(office: Office) -> None:

@@ -20,6 +20,7 @@ export class Refused extends Error {
 const SILENT = "The server is not responding. Your input is still here: try again in a moment.";
 const NOWHERE = "namespace not found";
 const NEEDS_APPROVAL = /^permission denied: this request needs approval by (.+)$/s;
+const HELD_WARNING = "This request has not been executed."; // for clients that know nothing of approvals
 const BAD_NAME = /(^|\/)\.\.?(\/|$)|\/\//; // the browser or the server would turn it into another path
 
 /** {is_self, leader_address}, which every node answers itself. */
@@ -100,7 +101,8 @@ export async function ask(method, path, options = {}) {
   if (!response.ok) throw new Refused(response.status, answer, {method: query.list ? "LIST" : query.scan ? "SCAN" : method, path, denial, approval});
   if (answer?.wrap_info?.needs_approval) {
     keepHeld(answer.wrap_info, keyOf(method, path, options), reason !== undefined);
-    return answer; // its warning is for clients that know nothing of approvals
+    for (const warning of answer.warnings ?? []) if (!warning.startsWith(HELD_WARNING)) announce("warn", warning);
+    return answer;
   }
   const warnings = isQuiet || answer?.auth?.mfa_requirement ? [] : answer?.warnings ?? []; // the login page asks for the code itself
   for (const warning of warnings) announce("warn", warning);

@@ -3,10 +3,12 @@
 
 #include <string.h>
 
+#include "auth/token/policies.h"
 #include "auth/token/role.h"
 #include "base/json.h"
 #include "core/engine/record.h"
 #include "core/engine/request.h"
+#include "core/pipeline/request_hold.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/policy/policy_escape.h"
 #include "core/records/policy/policy_simulate.h"
@@ -18,41 +20,23 @@ static const char *entity_of(const struct token_order *order)
 
 static int simulate(struct request *req, const struct token_order *order, json_t *policies, struct acl **ret_acl)
 {
+    static const char everything[] = "path \"*\" { capabilities = [\"create\", \"read\", \"update\", \"patch\", "
+                                     "\"delete\", \"list\", \"scan\", \"subscribe\", \"sudo\"] }";
     struct principal principal = {
         .kind = PRINCIPAL_TOKEN,
         .token = {.namespace = req->namespace, .entity_id = entity_of(order), .policies = policies},
     };
-    return policy_simulate(req, &principal, (struct policy_drafts){0}, NULL, ret_acl);
+    struct policy *any = NULL;
+    int rc = json_list_has(policies, ANY_POLICY) ? policy_parse_within(req->namespace->path, ANY_POLICY, everything,
+                                                                       strlen(everything), &any, &req->err)
+                                                 : OK;
+    if (rc == OK)
+        rc = policy_simulate(req, &principal, (struct policy_drafts){&any, any != NULL}, NULL, ret_acl);
+    policy_unref(any);
+    return rc;
 }
 
 /* ---- What the new token could pass on. If it has no control group, nothing will check its own children ---- */
-
-static bool has_items(const json_t *role, const char *name)
-{
-    return json_array_size(json_list_at(role, name)) > 0;
-}
-
-static bool gives_unlisted_policies(const json_t *role)
-{
-    bool only_excludes = !has_items(role, "allowed_policies") &&
-                         (has_items(role, "disallowed_policies") || has_items(role, "disallowed_policies_glob"));
-    return only_excludes || has_items(role, "allowed_policies_glob") || has_items(role, "allowed_entity_aliases");
-}
-
-static void add_policy(json_t *policies, const char *name)
-{
-    if (!json_list_has(policies, name))
-        json_array_append_new(policies, json_string(name));
-}
-
-/* "root" stands for any policy. */
-static void add_policies_of_role(json_t *policies, const json_t *role)
-{
-    const json_t *allowed = json_list_at(role, "allowed_policies");
-    for (size_t i = 0; i < json_array_size(allowed); i++)
-        add_policy(policies, json_string_value(json_array_get(allowed, i)));
-    add_policy(policies, gives_unlisted_policies(role) ? "root" : "default");
-}
 
 static bool may_update(struct request *req, const struct acl *acl, const char *path)
 {
@@ -64,12 +48,52 @@ static bool may_update_below(struct request *req, const struct acl *acl, const c
     return acl_some_rule_touches(acl, request_whole_path(req, prefix), CAP_CREATE | CAP_UPDATE);
 }
 
+static bool has_items(const json_t *role, const char *name)
+{
+    return json_array_size(json_list_at(role, name)) > 0;
+}
+
+static bool gives_unlisted_policies(const json_t *role)
+{
+    bool only_excludes = !has_items(role, "allowed_policies") &&
+                         (has_items(role, "disallowed_policies") || has_items(role, "disallowed_policies_glob"));
+    return only_excludes || has_items(role, "allowed_policies_glob");
+}
+
+/* Only a root token can give "root". */
+static void add_policy(json_t *policies, const char *name)
+{
+    if (strcmp(name, "root") != 0 && !json_list_has(policies, name))
+        json_array_append_new(policies, json_string(name));
+}
+
+/* An alias brings the policies of its entity. Whoever may write policies can make one whose name fits the role. */
+static bool gives_any_policy(struct request *req, const struct acl *acl, const json_t *role)
+{
+    return has_items(role, "allowed_entity_aliases") ||
+           (gives_unlisted_policies(role) &&
+            (may_update_below(req, acl, "sys/policies/acl/") || may_update_below(req, acl, "sys/policy/")));
+}
+
+static int add_policies_of_role(struct request *req, const struct acl *acl, const json_t *role, json_t *policies)
+{
+    json_t *existing = NULL;
+    int rc = gives_unlisted_policies(role) ? policy_list(req, &existing) : OK;
+    const json_t *names = existing != NULL ? existing : json_list_at(role, "allowed_policies");
+    for (size_t i = 0; i < json_array_size(names); i++)
+        if (token_role_gives_policy(role, json_string_value(json_array_get(names, i))))
+            add_policy(policies, json_string_value(json_array_get(names, i)));
+    add_policy(policies, gives_any_policy(req, acl, role) ? ANY_POLICY : "default");
+    json_decref(existing);
+    return rc == OK ? request_in_time(req) : rc;
+}
+
 /* Adds the policies of the roles that the ACL may use, and sets *may_create if there is such a role. */
 static int follow_roles(struct request *req, const struct acl *acl, json_t *policies, bool *may_create)
 {
     json_t *names = NULL, *role;
     if (may_update_below(req, acl, "auth/token/create/") && may_update_below(req, acl, "auth/token/roles/")) {
-        add_policy(policies, "root"); /* it can write a role with any policy, and then use it */
+        add_policy(policies, ANY_POLICY); /* it can write a role with any policy, and then use it */
         *may_create = true;
         return OK;
     }
@@ -80,7 +104,7 @@ static int follow_roles(struct request *req, const struct acl *acl, json_t *poli
             continue;
         *may_create = true;
         if ((rc = token_role_load(req, name, &role)) == OK)
-            add_policies_of_role(policies, role);
+            rc = add_policies_of_role(req, acl, role, policies);
     }
     json_decref(names);
     return rc;
@@ -117,7 +141,7 @@ static bool inherits_everything(const struct request *req, const struct token_or
 
 static int compare_with_creator(struct request *req, const struct token_order *order)
 {
-    struct token_acls acls = {0};
+    struct token_acls acls = {.approvers_satisfy = hold_approvers_satisfy};
     int rc = request_takes_time(req);
     if (rc == OK)
         rc = policy_acl(req, req->token, NULL, &acls.creator);
@@ -135,8 +159,7 @@ static int compare_with_creator(struct request *req, const struct token_order *o
 
 int token_check_escape(struct request *req, const struct token_order *order)
 {
-    bool is_approved = req->approval != NULL;
-    if (is_approved || req->token->is_root || inherits_everything(req, order))
+    if (req->token->is_root || inherits_everything(req, order))
         return OK;
     struct acl *acl = NULL;
     int rc = policy_acl(req, req->token, request_whole_path(req, req->path), &acl);

@@ -68,6 +68,14 @@ static bool is_disallowed(const json_t *role, const char *policy)
            glob_list_fits(json_list_at(role, "disallowed_policies_glob"), policy);
 }
 
+bool token_role_gives_policy(const json_t *role, const char *policy)
+{
+    bool names_allowed = has_items(role, "allowed_policies") || has_items(role, "allowed_policies_glob");
+    bool is_allowed = !names_allowed || json_list_has(json_list_at(role, "allowed_policies"), policy) ||
+                      glob_list_fits(json_list_at(role, "allowed_policies_glob"), policy);
+    return has_lists(role) && is_allowed && !is_disallowed(role, policy);
+}
+
 static int check_allowed(struct request *req, const json_t *role, const json_t *policies, const json_t *allowed)
 {
     const json_t *globs = json_list_at(role, "allowed_policies_glob"), *policy;

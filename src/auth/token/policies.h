@@ -14,5 +14,7 @@
  * case, each once; belongs to the request. ERR_INVALID with Vault's sentences.
  */
 int token_choose_policies(struct request *req, const json_t *role, json_t **ret_policies) MUST_CHECK;
+/* Whether a token that is made with the role can have the policy, if its maker does not have it. */
+bool token_role_gives_policy(const json_t *role, const char *policy);
 
 #endif

@@ -16,7 +16,10 @@
 #include "base/secret.h"
 #include "base/url.h"
 #include "config/control_group.h"
+#include "core/engine/approved.h"
 #include "core/engine/field.h"
+#include "core/engine/internal.h"
+#include "core/engine/router.h"
 #include "core/engine/ttl.h"
 #include "core/pipeline/in_flight.h"
 #include "core/pipeline/request_private.h"
@@ -32,6 +35,7 @@ struct execution {
     const char *client_token;
     bool has_begun;
     const char *approved_factors; /* JSON; set once the wrapping token's revocation is committed */
+    const char *spent_record;     /* JSON: the approval with its votes; set at the same time */
 };
 
 static const char *to_text(struct request *req, const json_t *value)
@@ -181,7 +185,7 @@ static int hold_request(struct request *req)
     reply_warn(req, "This request has not been executed. Unwrap the token after approval by %s.", needs);
     approval_add_event(req, &approval, "approval/request", false);
     approval_note_for_audit(req, &approval);
-    return OK;
+    return approval_warn_if_unreachable(req, &approval);
 }
 
 /* ---- Unwrapping ---- */
@@ -331,7 +335,7 @@ static int check_target(struct request *req, const struct execution *execution)
     return OK;
 }
 
-static int count_and_revoke(struct request *req, const struct execution *execution)
+static int count_and_revoke(struct request *req, const struct execution *execution, const json_t **ret_record)
 {
     struct approval approval;
     struct token *token;
@@ -344,6 +348,7 @@ static int count_and_revoke(struct request *req, const struct execution *executi
         return rc;
     approval_note_for_audit(req, &approval);
     json_object_set_new(req->approval, "unwrapped_by", from_text(execution->unwrapped_by));
+    *ret_record = approval.record;
     rc = refuse_unless_approved(req, &approval);
     return rc == OK ? token_revoke(req, token) : rc;
 }
@@ -356,9 +361,11 @@ static enum step_result spend_approval(struct request *req, struct execution *ex
 {
     if (request_waits_early(req) != OK) /* the commit blocks */
         return request_begin_long(req);
-    int rc = count_and_revoke(req, execution);
+    const json_t *record = NULL;
+    int rc = count_and_revoke(req, execution, &record);
     if (rc != OK)
         return failed(req, rc);
+    const char *spent_record = to_text(req, record);
     (void)failpoint("approval.before_spend");
     rc = req->token != NULL && req->token->num_uses != 0 ? request_commit_use(req) : request_commit(req);
     if (rc != OK)
@@ -367,6 +374,7 @@ static enum step_result spend_approval(struct request *req, struct execution *ex
     req->has_committed = false;
     req->pipeline->had_effect = true;
     execution->approved_factors = to_text(req, req->pipeline->factors);
+    execution->spent_record = spent_record;
     return AGAIN; /* the handler's transaction must have read the policies and the target too */
 }
 
@@ -385,6 +393,41 @@ bool hold_allows(const struct request *req, enum operation operation, const stru
 {
     return verdict->allowed || (verdict->reason == ACL_NEEDS_APPROVAL && operation == req->operation &&
                                 are_approved(req, verdict->factors));
+}
+
+int hold_approvers_satisfy(struct request *req, const json_t *factors, const char *capability, bool *ret_satisfy)
+{
+    *ret_satisfy = false;
+    if (!is_executing(req) || req->pipeline->execution->spent_record == NULL)
+        return OK;
+    /* The wrapping token is revoked. Counting needs only its namespace, which is that of the requester's token. */
+    struct approval approval = {.token = req->token, .record = from_text(req->pipeline->execution->spent_record)};
+    json_object_set_new(approval.record, "operation", json_string(capability));
+    int rc = approval_count(req, &approval, factors);
+    *ret_satisfy = rc == OK && approval.state == APPROVAL_APPROVED;
+    json_decref(approval.record);
+    return rc;
+}
+
+int request_approval_covers(struct request *req, enum operation operation, const char *path, const json_t *body,
+                            bool *ret_covers)
+{
+    const char *whole = request_whole_path(req, arena_join(&req->arena, req->mount->path, path, NULL));
+    const struct route *route = NULL;
+    json_t *captures = NULL;
+    struct acl *acl;
+    *ret_covers = false;
+    if (!is_executing(req) || router_match(request_routes(req), path, operation, &route, &captures) != OK)
+        return OK;
+    json_decref(captures);
+    int rc = policy_acl(req, req->token, whole, &acl);
+    if (rc != OK)
+        return rc;
+    struct acl_verdict verdict = acl_decide(acl, &(struct acl_request){operation, whole, body, route->fields, 0});
+    if (verdict.reason == ACL_NEEDS_APPROVAL && !(route->flags & ROUTE_SUDO))
+        rc = hold_approvers_satisfy(req, verdict.factors, operation_name(operation), ret_covers);
+    acl_unref(acl);
+    return rc;
 }
 
 static enum step_result pass_approved(struct request *req, struct execution *execution)

@@ -26,5 +26,11 @@ int hold_unwrap(struct request *req) MUST_CHECK;
  * the approval that this request has.
  */
 bool hold_allows(const struct request *req, enum operation operation, const struct acl_verdict *verdict);
+/*
+ * Whether this request has spent an approval, and its approvers would also satisfy those of the factors that control a
+ * capability. At least one factor must control it.
+ */
+int hold_approvers_satisfy(struct request *req, const json_t *factors, const char *capability,
+                           bool *ret_satisfy) MUST_CHECK;
 
 #endif

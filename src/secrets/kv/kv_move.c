@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/json.h"
+#include "core/engine/approved.h"
 #include "core/engine/mount.h"
 #include "core/engine/request.h"
 #include "core/engine/room.h"
@@ -50,8 +51,11 @@ static int require_permission(const struct move *move, const struct mount_path *
     const char *path = arena_join(&req->arena, route, place->path, NULL);
     bool is_allowed = false;
     int rc = OK;
-    for (size_t i = 0; rc == OK && !is_allowed && i < json_array_size(bodies); i++)
+    for (size_t i = 0; rc == OK && !is_allowed && i < json_array_size(bodies); i++) {
         rc = request_would_be_allowed(req, operation, path, json_array_get(bodies, i), &is_allowed);
+        if (rc == OK && !is_allowed)
+            rc = request_approval_covers(req, operation, path, json_array_get(bodies, i), &is_allowed);
+    }
     json_decref(bodies);
     if (rc == OK && !is_allowed)
         return fail(req, ERR_DENIED, "permission denied: this move needs \"%s\" on %s%s", operation_name(operation),

@@ -5,6 +5,8 @@ import pathlib
 import re
 import shlex
 import subprocess
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 
 import pytest
@@ -141,10 +143,54 @@ def test_no_command_succeeds_while_its_request_is_pending(server: Node, office: 
     assert len(were_held) > 110, "the other examples are refused, or need no approval"
 
 
-@pytest.mark.parametrize("line", ["run -secret={0} -- echo started", "kv cp {0} {0}-copy", "kv patch -method=rw {0} a=b"])
+@pytest.mark.parametrize("line", ["run -secret={0} -- echo started", "run -wait 5s -secret={0} -- echo started",
+                                  "kv cp {0} {0}-copy", "kv patch -method=rw {0} a=b"])
 def test_a_command_that_unwrap_could_not_complete_asks_nobody_in_a_script(team: Team, line: str) -> None:
     done = team.cli(team.ann, *line.format(team.path).split())
     assert (done.returncode, done.stdout) == (2, "") and "needs approval by" in done.stderr and not team.ann.inbox()
+
+
+def answered(team: Team, answer: Callable[[], object], *words: str) -> subprocess.CompletedProcess:
+    """Runs a command of Ann's without a terminal, while `answer` deals with its request."""
+    with ThreadPoolExecutor(1) as pool:
+        running = pool.submit(team.cli, team.ann, *words, CI="true")
+        answer()
+        return running.result()
+
+
+@pytest.mark.parametrize("line", ["kv get -wait -field=password {0}", "run -wait -secret={0} -- printenv password",
+                                  "run -secret={0} -wait=5s -wait-for-approval printenv password"])
+def test_with_wait_a_script_gets_only_the_response_on_standard_output(team: Team, line: str) -> None:
+    done = answered(team, team.approve, *line.format(team.path).split())
+    assert (done.returncode, done.stdout.strip()) == (0, "s3cret") and "coffer approval approve" in done.stderr, done.stderr
+    assert "coffer unwrap" not in done.stderr, "the wrapping token must stay out of the job's log"
+
+
+def test_with_wait_a_denial_gives_status_2_and_unwrap_waits_too(team: Team) -> None:
+    done = answered(team, lambda: team.bob.deny(team.pending(), "no").ok(), "read", "-wait", "-format=json", team.api_path)
+    assert (done.returncode, done.stdout) == (2, "") and "has denied the request: no" in done.stderr
+    done = answered(team, team.approve, "unwrap", "-wait", held(team.ann.client.read(team.api_path)).token)
+    assert done.returncode == 0 and "s3cret" in done.stdout
+
+
+def test_a_request_that_nobody_can_approve_prints_a_warning(team: Team) -> None:
+    assert "Warning" not in team.cli(team.ann, "read", team.api_path).stderr
+    team.office.set_policy(team.ann.name, controlled(team.api_path, "read", factor("securty")))
+    assert 'cannot be approved yet: the factor "securty"' in team.cli(team.ann, "read", team.api_path).stderr
+
+
+def test_a_request_that_fails_after_its_approval_says_that_it_needs_a_new_one(team: Team) -> None:
+    request = held(team.ann.client.write(team.api_path, data={}, options={"cas": 7}))
+    assert "new approval" not in team.cli(team.ann, "unwrap", request.token).stderr
+    team.approve()
+    for done in team.cli(team.ann, "unwrap", request.token), answered(team, team.approve, "kv", "put", "-wait", "-cas=7", team.path, "a=b"):
+        assert done.returncode == 2 and "check-and-set" in done.stderr and "needs a new approval" in done.stderr
+
+
+def test_an_approver_without_the_rule_is_told_that_parameters_are_hidden(team: Team, unique: str) -> None:
+    request = held(team.ann.client.write(team.api_path, data={"password": "new"}))
+    shown = team.cli(team.office.person(f"eve-{unique}", groups=unique, token_policies="default"), "approval", "show", request.accessor).stdout
+    assert "sys/control-group/request" in shown and "password" not in shown and "waits for you" not in shown
 
 
 # ---- On a terminal ----

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // One held request: what it asks for, who has approved it, and what the user can do about it.
-import {value} from "../../base/answer.js";
 import {h, link} from "../../base/dom.js";
+import {hiddenValues} from "../../base/hidden.js";
 import {loadRequest} from "../../base/inbox.js";
 import {live, slowingDown} from "../../base/live.js";
 import {action, badge, copier, empty, head, notice, panel, table, when} from "../../base/parts.js";
@@ -59,7 +59,18 @@ function factsPanel(request) {
     ["Asked", [askedAt(request), ", expires ", when(request.expire_time)]]]));
 }
 
-const parametersPanel = ({request_data: data}) => data && h("div", {className: "parameters"}, panel("Parameters", table(null, Object.entries(data).map(([name, of]) => [name, value(of)]))));
+/** A kv secret's keys get a row each, so that an approver sees them without revealing the values. */
+function flattened(data) {
+  const hasMembers = of => of?.constructor === Object && Object.keys(of).length > 0;
+  const rows = Object.entries(data).flatMap(([name, of]) => (hasMembers(of) ? Object.entries(of).map(([key, member]) => [`${name}.${key}`, member]) : [[name, of]]));
+  return new Set(rows.map(([name]) => name)).size === rows.length ? Object.fromEntries(rows) : data; // no row may hide another
+}
+
+function parametersPanel({request_data: data, request_data_hidden: isHidden}) {
+  if (!data && !isHidden) return null;
+  return h("div", {className: "parameters"}, panel("Parameters", isHidden
+    ? h("p", null, 'The request has parameters. Seeing them needs "update" on sys/control-group/request.') : hiddenValues(flattened(data))));
+}
 
 /** For the command line: approvers need the accessor, and `coffer unwrap` needs the token. */
 function copiers({accessor}) {
@@ -69,16 +80,19 @@ function copiers({accessor}) {
 }
 
 const requestView = (request, places) => [STATE_VIEWS[request.state](request, places),
-  h("div", {className: "halves"}, factsPanel(request), factorsPanel(request)), parametersPanel(request), copiers(request)];
+  h("div", {className: "halves"}, factsPanel(request), factorsPanel(request)), copiers(request)];
 
 export async function requestPage(accessor) {
   const first = await loadRequest(accessor);
   if (!first) return [head("Request", {trail: TRAIL}), goneView()];
   const places = {outcome: h("div", {role: "status"})}, loaded = [first];
-  places.request = await live(async () => {
+  const parameters = parametersPanel(first); // outside the refreshing part, which would mask revealed values again
+  const state = await live(async () => {
     const request = loaded.pop() ?? await loadRequest(accessor);
+    if (!request) parameters?.remove();
     return request ? requestView(request, places) : goneView();
   }, slowingDown);
-  places.request.className = "request";
+  state.className = "request";
+  places.request = h("div", null, state, parameters);
   return [head(titleOf(first), {trail: TRAIL}), places.outcome, places.request];
 }

@@ -61,6 +61,9 @@ int approval_open_token(struct request *req, const json_t *request, const char *
 /* ERR_DENIED, with a message, if the requester's token has ended. */
 int approval_check_requester(struct request *req, const struct approval *approval) MUST_CHECK;
 
+/* Whether the caller's token is the very one that made the request. */
+bool approval_is_by_caller(const struct request *req, const struct approval *approval);
+
 /* Visits those of the request's namespace, in no order. */
 typedef int approval_visitor(struct request *req, struct approval *approval, void *arg);
 int approval_each(struct request *req, approval_visitor *visit, void *arg) MUST_CHECK;
@@ -80,10 +83,16 @@ int approval_evaluate(struct request *req, struct approval *approval) MUST_CHECK
 /* Counts them for given factors; NULL for none. The state is never APPROVAL_LAPSED. */
 int approval_count(struct request *req, struct approval *approval, const json_t *factors) MUST_CHECK;
 
+/* Whether the caller's own policies would let it make the same request. */
+int approval_caller_could_ask(struct request *req, const struct approval *approval, bool *ret_could) MUST_CHECK;
+/* The number of entities whose approval would count for a factor, up to the number that it needs. */
+int approval_count_candidates(struct request *req, const struct approval *approval, const json_t *factor,
+                              int64_t *ret_n) MUST_CHECK;
+
 /* What the caller is to an evaluated request. */
 struct approval_role {
-    bool is_requester;
-    bool is_initiator; /* the requester, or an entity that created the requester's token */
+    bool is_requester; /* by its entity */
+    bool is_initiator; /* the requester, or linked to it by having created a token or secret ID */
     bool is_delegated; /* another entity created the caller's token, so that token may not approve */
     bool may_approve;
     bool has_approved;
@@ -101,6 +110,8 @@ const char *approval_entity_name(struct request *req, const json_t *origin);
 json_t *approval_describe(struct request *req, const struct approval *approval);
 /* by_caller: whether the event is about the caller's approval or denial. */
 void approval_add_event(struct request *req, const struct approval *approval, const char *type, bool by_caller);
+/* Adds a warning to the response for each factor that has too few possible approvers. */
+int approval_warn_if_unreachable(struct request *req, const struct approval *approval) MUST_CHECK;
 /* Sets req->approval, for the audit log. */
 void approval_note_for_audit(struct request *req, const struct approval *approval);
 

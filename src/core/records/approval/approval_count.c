@@ -12,6 +12,8 @@
 #include "core/records/namespace/namespace_former.h"
 #include "core/records/policy/policy.h"
 
+#define CANDIDATES_MAX ((size_t)2 * CONTROL_GROUP_APPROVALS_MAX) /* members of one group that are looked at */
+
 /* ---- People. The request is in the namespace of the held request ---- */
 
 /* An entity after all merges. */
@@ -21,23 +23,35 @@ struct person {
     bool is_initiator;
 };
 
-/* Whether the entity of an origin is this one, or has been merged into it. */
-static int is_entity_of(struct request *req, const json_t *origin, const char *id, bool *ret_is)
+/* Sets *is if the entity `other` is the entity `id`, or has been merged into it. Otherwise leaves it as it is. */
+static int match_entity(struct request *req, const char *other, const char *id, bool *is)
 {
-    const char *its_id = json_str(origin, "entity", "");
     const json_t *entity = NULL;
-    int rc = its_id[0] != '\0' ? holder_find(req, its_id, &entity) : ERR_NOTFOUND;
-    *ret_is = rc == OK && json_str_is(entity, "id", id);
+    int rc = other[0] != '\0' ? holder_find(req, other, &entity) : ERR_NOTFOUND;
+    *is |= rc == OK && json_str_is(entity, "id", id);
     return rc == ERR_NOTFOUND ? OK : rc;
 }
 
-/* With a token role's entity_alias, one person can ask in the name of another entity. */
+/* The same for the entities that created the secret ID of a token's login. */
+static int match_secret_id_creators(struct request *req, const json_t *origin, const char *id, bool *is)
+{
+    const json_t *creators = json_list_at(origin, "secret_id_creators");
+    int rc = OK;
+    for (size_t i = 0; rc == OK && i < json_array_size(creators); i++)
+        rc = match_entity(req, json_string_value(json_array_get(creators, i)), id, is);
+    return rc;
+}
+
+/* With a token role's entity_alias, or with a secret ID, one person can ask in the name of another entity. */
 static int find_if_initiator(struct request *req, const struct approval *approval, struct person *person)
 {
     const json_t *origin = json_map_at(approval->record, "requester");
     int rc = OK;
-    for (; rc == OK && origin != NULL && !person->is_initiator; origin = json_map_at(origin, "created_by"))
-        rc = is_entity_of(req, origin, person->id, &person->is_initiator);
+    for (; rc == OK && origin != NULL && !person->is_initiator; origin = json_map_at(origin, "created_by")) {
+        rc = match_entity(req, json_str(origin, "entity", ""), person->id, &person->is_initiator);
+        if (rc == OK)
+            rc = match_secret_id_creators(req, origin, person->id, &person->is_initiator);
+    }
     return rc;
 }
 
@@ -156,21 +170,80 @@ int approval_count(struct request *req, struct approval *approval, const json_t 
     return rc;
 }
 
-/* ---- The rule ---- */
+/* ---- Possible approvers ---- */
 
-static int find_requester_acl(struct request *req, const struct approval *approval, struct acl **ret_acl)
+struct candidates {
+    const struct approval *approval;
+    const json_t *factor;
+    json_t *groups, *seen; /* the IDs of the groups to search, as a queue; the IDs of visited groups and entities */
+    int64_t n, needed;
+};
+
+static bool is_first_visit(struct candidates *candidates, const char *id)
 {
-    const json_t *requester = json_map_at(approval->record, "requester");
-    struct token token = {.namespace = approval->token->namespace,
-                          .entity_id = json_str(requester, "entity", ""),
-                          .policies = json_list_at(requester, "policies"),
-                          .record = requester};
-    size_t own_folding = req->folds_behind;
-    req->folds_behind = (size_t)json_int(approval->record, "folds_behind", 0);
-    int rc = policy_acl(req, &token, json_str(approval->record, "guarded_path", ""), ret_acl);
-    req->folds_behind = own_folding;
+    return json_object_get(candidates->seen, id) == NULL && json_object_set_new(candidates->seen, id, json_true()) == 0;
+}
+
+static int add_candidate(struct request *req, struct candidates *candidates, const char *id)
+{
+    struct person person;
+    bool counts = false;
+    int rc = is_first_visit(candidates, id) ? find_person(req, candidates->approval, id, &person) : ERR_NOTFOUND;
+    if (rc == OK)
+        rc = counts_for_factor(req, &person, candidates->factor, &counts);
+    candidates->n += counts;
+    return rc == ERR_NOTFOUND ? OK : rc;
+}
+
+/* An external group gains members as they log in, so it counts as large enough. So does one with very many members. */
+static int search_group(struct request *req, struct candidates *candidates, const char *id)
+{
+    const json_t *group = NULL;
+    json_t *members = NULL, *children = NULL;
+    int rc = is_first_visit(candidates, id) ? registry_get_shared(req, GROUP, id, &group) : ERR_NOTFOUND;
+    if (rc == OK)
+        rc = registry_set_list(req, MEMBERS, id, CANDIDATES_MAX, &members);
+    if (rc == OK && (json_str_is(group, "type", "external") || json_array_size(members) == CANDIDATES_MAX))
+        candidates->n = candidates->needed;
+    for (size_t i = 0; rc == OK && i < json_array_size(members) && candidates->n < candidates->needed; i++)
+        rc = add_candidate(req, candidates, json_string_value(json_array_get(members, i)));
+    if (rc == OK && candidates->n < candidates->needed &&
+        (rc = registry_set_list(req, CHILDREN, id, 0, &children)) == OK)
+        json_array_extend(candidates->groups, children);
+    json_decref(members);
+    json_decref(children);
+    return rc == ERR_NOTFOUND ? OK : rc;
+}
+
+static int queue_groups(struct request *req, struct candidates *candidates)
+{
+    const json_t *names = json_list_at(candidates->factor, "group_names");
+    int rc = OK;
+    json_array_extend(candidates->groups, json_list_at(candidates->factor, "group_ids"));
+    for (size_t i = 0; (rc == OK || rc == ERR_NOTFOUND) && i < json_array_size(names); i++) {
+        const char *id;
+        if ((rc = registry_find(req, GROUP, NULL, json_string_value(json_array_get(names, i)), &id)) == OK)
+            json_array_append_new(candidates->groups, json_string(id));
+    }
+    return rc == ERR_NOTFOUND ? OK : rc;
+}
+
+int approval_count_candidates(struct request *req, const struct approval *approval, const json_t *factor,
+                              int64_t *ret_n)
+{
+    struct candidates candidates = {approval, factor, json_array(), json_object(), 0, json_int(factor, "approvals", 0)};
+    const struct namespace *was = namespace_visit(req, approval->token->namespace);
+    int rc = queue_groups(req, &candidates);
+    for (size_t i = 0; rc == OK && i < json_array_size(candidates.groups) && candidates.n < candidates.needed; i++)
+        rc = search_group(req, &candidates, json_string_value(json_array_get(candidates.groups, i)));
+    namespace_visit(req, was);
+    json_decref(candidates.groups);
+    json_decref(candidates.seen);
+    *ret_n = candidates.n;
     return rc;
 }
+
+/* ---- The rule ---- */
 
 enum operation approval_operation(const struct approval *approval)
 {
@@ -180,14 +253,17 @@ enum operation approval_operation(const struct approval *approval)
     return operation;
 }
 
-/* ERR_DENIED if the requester may no longer ask. Limits on parameters and wrapping are left to the execution. */
-static int find_factors(struct request *req, const struct approval *approval, json_t **ret_factors)
+/* ERR_DENIED if the token may not ask. Limits on parameters and wrapping are left to the execution. */
+static int find_factors(struct request *req, const struct approval *approval, struct token *token, json_t **ret_factors)
 {
+    const char *path = json_str(approval->record, "guarded_path", "");
+    size_t own_folding = req->folds_behind;
     struct acl *acl;
-    int rc = find_requester_acl(req, approval, &acl);
+    req->folds_behind = (size_t)json_int(approval->record, "folds_behind", 0);
+    int rc = policy_acl(req, token, path, &acl);
+    req->folds_behind = own_folding;
     if (rc != OK)
         return rc;
-    const char *path = json_str(approval->record, "guarded_path", "");
     struct acl_verdict verdict = acl_check(acl, approval_operation(approval), path, NULL);
     *ret_factors = json_incref(verdict.factors);
     request_own(req, *ret_factors);
@@ -197,8 +273,13 @@ static int find_factors(struct request *req, const struct approval *approval, js
 
 int approval_evaluate(struct request *req, struct approval *approval)
 {
+    const json_t *requester = json_map_at(approval->record, "requester");
+    struct token token = {.namespace = approval->token->namespace,
+                          .entity_id = json_str(requester, "entity", ""),
+                          .policies = json_list_at(requester, "policies"),
+                          .record = requester};
     json_t *factors = NULL;
-    int access = find_factors(req, approval, &factors);
+    int access = find_factors(req, approval, &token, &factors);
     if (access == OK)
         access = approval_check_requester(req, approval);
     if (access != OK && access != ERR_DENIED)
@@ -212,15 +293,36 @@ int approval_evaluate(struct request *req, struct approval *approval)
 
 /* ---- The caller ---- */
 
+int approval_caller_could_ask(struct request *req, const struct approval *approval, bool *ret_could)
+{
+    json_t *unused;
+    int rc = find_factors(req, approval, req->token, &unused);
+    *ret_could = rc == OK;
+    return rc == ERR_DENIED ? OK : rc;
+}
+
+/* Whoever has made a secret ID for an approver's role could otherwise approve their own request with it. */
+static int find_if_second_login(struct request *req, const char *requester_id, struct person *caller)
+{
+    const json_t *requester = NULL;
+    int rc = holder_find(req, requester_id, &requester);
+    if (rc == OK)
+        rc = match_secret_id_creators(req, req->token->record, json_str(requester, "id", ""), &caller->is_initiator);
+    return rc == ERR_NOTFOUND ? OK : rc;
+}
+
 static int find_role(struct request *req, const struct approval *approval, struct approval_role *role)
 {
+    const char *requester_id = json_str(json_map_at(approval->record, "requester"), "entity", "");
     struct person person;
     int rc = find_person(req, approval, req->token->entity_id, &person);
+    if (rc == OK)
+        rc = find_if_second_login(req, requester_id, &person);
     if (rc != OK)
         return rc == ERR_NOTFOUND ? OK : rc;
     role->is_initiator = person.is_initiator;
     role->has_approved = has_approver(approval, person.id);
-    rc = is_entity_of(req, json_map_at(approval->record, "requester"), person.id, &role->is_requester);
+    rc = match_entity(req, requester_id, person.id, &role->is_requester);
     for (size_t i = 0; rc == OK && !role->is_delegated && !role->may_approve && i < json_array_size(approval->factors);
          i++)
         rc = counts_for_factor(req, &person, json_array_get(approval->factors, i), &role->may_approve);

@@ -84,6 +84,25 @@ void approval_add_event(struct request *req, const struct approval *approval, co
     namespace_visit(req, was);
 }
 
+int approval_warn_if_unreachable(struct request *req, const struct approval *approval)
+{
+    json_t *factor;
+    size_t i;
+    json_array_foreach(approval->factors, i, factor) {
+        int64_t n;
+        int rc = approval_count_candidates(req, approval, factor, &n);
+        if (rc != OK)
+            return rc;
+        if (n < json_int(factor, "approvals", 0))
+            reply_warn(
+                req,
+                "This request cannot be approved yet: the factor \"%s\" needs %lld, and its groups have %lld who "
+                "may approve. Check their names and members.",
+                json_str(factor, "name", ""), (long long)json_int(factor, "approvals", 0), (long long)n);
+    }
+    return OK;
+}
+
 void approval_note_for_audit(struct request *req, const struct approval *approval)
 {
     const json_t *record = approval->record;

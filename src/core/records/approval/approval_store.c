@@ -5,6 +5,7 @@
 
 #include "base/api_path.h"
 #include "base/encoding.h"
+#include "base/format.h"
 #include "base/json.h"
 #include "base/str.h"
 #include "core/engine/carried.h"
@@ -101,15 +102,25 @@ int approval_check_requester(struct request *req, const struct approval *approva
     return hash[0] != '\0' ? token_lookup_hash(req, hash, &token) : OK;
 }
 
+bool approval_is_by_caller(const struct request *req, const struct approval *approval)
+{
+    const json_t *requester = json_map_at(approval->record, "requester");
+    bool was_batch = json_int(requester, "batch_expires", 0) != 0;
+    return json_str_is(requester, was_batch ? "batch_token" : "stored_token", req->token->hash);
+}
+
 /* ---- Creating ---- */
 
 /* Enough to find the token's ACL, and to tell whether it is still valid. A batch token ends with its parent. */
-static json_t *describe_requester(const struct token *token)
+static json_t *describe_requester(const struct request *req)
 {
+    const struct token *token = req->token;
     json_t *requester = origin_of_token(token->record, token->hash);
     json_object_update_new(requester, json_pack("{s:O, s:s, s:I}", "policies", token->policies, "stored_token",
                                                 token->is_batch ? token->parent : token->hash, "batch_expires",
                                                 (json_int_t)(token->is_batch ? token->expires_s : 0)));
+    if (token->is_batch && request_format(req) >= FORMAT_2_6)
+        json_object_set_new(requester, "batch_token", json_string(token->hash));
     return requester;
 }
 
@@ -145,7 +156,7 @@ int approval_create(struct request *req, const char *wrapping_token, const char 
                             "operation", operation_name(req->operation), "path", path, "guarded_path", guarded_path,
                             "folds_behind", (json_int_t)req->folds_behind, "namespace_id", req->namespace->id, "mount",
                             req->mount->uuid, "timeline", timeline, "reason", reason, "requester",
-                            describe_requester(req->token), "remote_address", req->remote_addr, "approvals"));
+                            describe_requester(req), "remote_address", req->remote_addr, "approvals"));
     request_own(req, record);
     *ret_approval = (struct approval){.token = token, .record = record};
     rc = put_record(req, token, "approval", record);

@@ -228,6 +228,7 @@ static int read_control_group(struct rule *rule, json_t *value, struct err *err)
     if (rule->limits.factors == NULL)
         rule->limits.factors = json_array();
     size_t first = json_array_size(rule->limits.factors);
+    rule->has_max_ttl |= control_group_has_max_ttl(value);
     int rc = control_group_parse(value, rule->limits.factors, err);
     for (size_t i = first; i < json_array_size(rule->limits.factors); i++) {
         const json_t *names = json_list_at(json_array_get(rule->limits.factors, i), "capabilities");

@@ -134,7 +134,7 @@ static void merge_rule(struct acl *acl, const struct acl_source *sources, size_t
     struct grant *grants = arena_alloc(&acl->arena, n * sizeof *grants);
     rule->pattern = sources[0].rule->pattern;
     for (size_t i = 0; i < n; i++) {
-        grants[i] = (struct grant){sources[i].policy, sources[i].rule->capabilities};
+        grants[i] = (struct grant){sources[i].policy, sources[i].rule->capabilities, sources[i].rule->limits.factors};
         rule->capabilities |= sources[i].rule->capabilities;
         merge_limits(&rule->limits, &sources[i].rule->limits);
     }

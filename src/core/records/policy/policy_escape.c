@@ -24,6 +24,7 @@ struct search {
     const char *controlled; /* the path of the creator's rule that is being compared */
     struct buf path, scratch;
     size_t depth_max, n_samples;
+    json_t *waived; /* capability → the factors that the approvers of the creation were found to satisfy */
 };
 
 bool acl_has_control_group(const struct acl *acl)
@@ -73,6 +74,64 @@ static int refuse(const struct search *search, const char *problem)
                 search->controlled, problem);
 }
 
+/* ---- Factors ---- */
+
+static bool has_item(const json_t *list, const json_t *item)
+{
+    for (size_t i = 0; i < json_array_size(list); i++)
+        if (json_equal(json_array_get(list, i), item))
+            return true;
+    return false;
+}
+
+/* What the creator needs for one capability, and has not been given with the approval of the creation. */
+struct need {
+    unsigned capability;
+    json_t *factors;
+};
+
+static int check_waived(struct search *search, json_t *factor, const char *capability, bool *ret_is_waived)
+{
+    if (json_list_at(search->waived, capability) == NULL)
+        json_object_set_new(search->waived, capability, json_array());
+    json_t *waived = json_list_at(search->waived, capability);
+    *ret_is_waived = has_item(waived, factor);
+    if (*ret_is_waived)
+        return OK;
+    json_t *one = json_pack("[O]", factor);
+    int rc = search->acls->approvers_satisfy(search->req, one, capability, ret_is_waived);
+    if (rc == OK && *ret_is_waived)
+        json_array_append(waived, factor);
+    json_decref(one);
+    return rc;
+}
+
+/* The caller releases need->factors, also after an error. */
+static int find_need(struct search *search, const json_t *factors, struct need *need)
+{
+    json_t *names = capability_list(need->capability);
+    const char *capability = json_string_value(json_array_get(names, 0));
+    int rc = OK;
+    need->factors = control_group_select(factors, capability);
+    for (size_t i = json_array_size(need->factors); rc == OK && i > 0; i--) {
+        bool is_waived = false;
+        rc = check_waived(search, json_array_get(need->factors, i - 1), capability, &is_waived);
+        if (is_waived)
+            json_array_remove(need->factors, i - 1);
+    }
+    json_decref(names);
+    return rc;
+}
+
+/* In another namespace, the same factor names other groups. */
+static bool keeps_factors(const struct search *search, const struct need *need, const json_t *kept)
+{
+    bool keeps = namespace_is_same(search->req->namespace, search->req->token->namespace);
+    for (size_t i = 0; keeps && i < json_array_size(need->factors); i++)
+        keeps = has_item(kept, json_array_get(need->factors, i));
+    return keeps;
+}
+
 /* ---- One path ---- */
 
 /* With sudo, a token can give any policy to another: in its own namespace, or in one below that contains the path. */
@@ -88,40 +147,57 @@ static bool may_give_any_policy(struct search *search, const char *path)
     }
 }
 
-static bool has_item(const json_t *list, const json_t *item)
+/* A policy that a descendant could have, and that grants the path without the approval; or NULL. */
+static const char *find_free_grant(const struct search *search, const char *path, const struct need *need)
 {
-    for (size_t i = 0; i < json_array_size(list); i++)
-        if (json_equal(json_array_get(list, i), item))
-            return true;
-    return false;
+    const struct acl *acl = search->acls->descendants;
+    for (const struct acl_rule *rule = acl->rules; rule < acl->rules + acl->n_rules; rule++) {
+        if (!pattern_matches(&rule->pattern, path, (need->capability & LISTING) != 0))
+            continue;
+        for (const struct grant *grant = rule->grants; grant < rule->grants + rule->n_grants; grant++)
+            if ((grant->capabilities & need->capability) != 0 && !keeps_factors(search, need, grant->factors))
+                return grant->policy;
+    }
+    return NULL;
 }
 
-/* In another namespace, the same factor names other groups. */
-static bool keeps_factors(const struct search *search, const char *path, unsigned capability)
+static int check_descendants(struct search *search, const char *path, const struct need *need)
 {
-    bool as_list = (capability & LISTING) != 0;
-    const struct acl_rule *old = matcher_find(&search->acls->creator->matcher, path, as_list);
-    const struct acl_rule *kept = matcher_find(&search->acls->created->matcher, path, as_list);
-    json_t *names = capability_list(capability);
-    json_t *needed = control_group_select(old->limits.factors, json_string_value(json_array_get(names, 0)));
-    bool keeps = kept != NULL && namespace_is_same(search->req->namespace, search->req->token->namespace);
-    for (size_t i = 0; keeps && i < json_array_size(needed); i++)
-        keeps = has_item(kept->limits.factors, json_array_get(needed, i));
-    json_decref(needed);
-    json_decref(names);
-    return keeps;
+    static const char problem[] = "could create a token that does not. Give it fewer policies";
+    const char *policy = may_give_any_policy(search, path) ? ANY_POLICY : find_free_grant(search, path, need);
+    if (policy == NULL)
+        return OK;
+    if (strcmp(policy, ANY_POLICY) == 0)
+        return refuse(search, problem);
+    return refuse(search, arena_printf(&search->req->arena, "%s: it could pass on \"%.100s\"", problem, policy));
 }
 
 /* A token that keeps the control group is checked when it creates another. One that has lost it will not be. */
+static int check_need(struct search *search, const char *path, const struct need *need)
+{
+    const struct acl *created = search->acls->created;
+    bool as_list = (need->capability & LISTING) != 0;
+    if ((acl_capabilities_if_approved(created, path, as_list) & (need->capability | CAP_ROOT)) == 0)
+        return search->acls->descendants != NULL ? check_descendants(search, path, need) : OK;
+    const struct acl_rule *kept = matcher_find(&created->matcher, path, as_list);
+    bool keeps = kept != NULL && keeps_factors(search, need, kept->limits.factors);
+    if (!keeps && created->ceiling != NULL && (kept = matcher_find(&created->ceiling->matcher, path, as_list)) != NULL)
+        keeps = keeps_factors(search, need, kept->limits.factors);
+    return keeps ? OK : refuse(search, "would not need the same approval");
+}
+
 static int check_capability(struct search *search, const char *path, unsigned capability)
 {
-    const struct token_acls *acls = search->acls;
-    if (acl_capabilities_if_approved(acls->created, path, (capability & LISTING) != 0) & (capability | CAP_ROOT))
-        return keeps_factors(search, path, capability) ? OK : refuse(search, "would not need the same approval");
-    if (acls->descendants != NULL &&
-        (acl_some_rule_grants(acls->descendants, path, capability) || may_give_any_policy(search, path)))
-        return refuse(search, "could create a token that does not. Give it fewer policies");
-    return OK;
+    int rc = OK;
+    for (const struct acl *acl = search->acls->creator; rc == OK && acl != NULL; acl = acl->ceiling) {
+        const struct acl_rule *rule = matcher_find(&acl->matcher, path, (capability & LISTING) != 0);
+        struct need need = {.capability = capability};
+        rc = find_need(search, rule != NULL ? rule->limits.factors : NULL, &need);
+        if (rc == OK && json_array_size(need.factors) > 0)
+            rc = check_need(search, path, &need);
+        json_decref(need.factors);
+    }
+    return rc;
 }
 
 static unsigned held_capabilities(const struct acl *acl, const char *path, bool as_list)
@@ -241,6 +317,20 @@ static bool keeps_closed(const struct search *search, const struct acl_source *t
     return false;
 }
 
+/* The capabilities that the rule controls, without those whose factors the approvers of the creation satisfy. */
+static int find_unwaived(struct search *search, const struct rule_limits *limits, unsigned *ret_capabilities)
+{
+    int rc = OK;
+    *ret_capabilities = 0;
+    for (unsigned capability = 1; rc == OK && capability <= limits->controlled; capability <<= 1) {
+        struct need need = {.capability = capability};
+        rc = limits->controlled & capability ? find_need(search, limits->factors, &need) : OK;
+        *ret_capabilities |= json_array_size(need.factors) > 0 ? capability : 0;
+        json_decref(need.factors);
+    }
+    return rc;
+}
+
 static int check_template(struct search *search, size_t i)
 {
     const struct token_acls *acls = search->acls;
@@ -249,9 +339,13 @@ static int check_template(struct search *search, size_t i)
     const char *glob = closure_glob(&search->req->arena, search->controlled);
     if (!has_closure(acls->creator, glob) || keeps_closed(search, template, glob))
         return OK;
+    unsigned controlled;
+    int rc = find_unwaived(search, &template->rule->limits, &controlled);
+    if (rc != OK || controlled == 0)
+        return rc;
     const char *prefix = arena_strndup(&search->req->arena, glob, strcspn(glob, "*"));
     const struct acl *widest = acls->descendants != NULL ? acls->descendants : acls->created;
-    bool may_reach = acl_some_rule_touches(widest, prefix, template->rule->limits.controlled) ||
+    bool may_reach = acl_some_rule_touches(widest, prefix, controlled) ||
                      (acls->descendants != NULL && may_give_any_policy(search, prefix));
     return may_reach ? refuse(search, "might not: the rule's template has no value") : OK;
 }
@@ -269,7 +363,7 @@ static size_t deepest_rule(const struct acl *acl, size_t depth)
 int policy_check_escape(struct request *req, const struct token_acls *acls)
 {
     const struct acl *creator = acls->creator;
-    struct search search = {.req = req, .acls = acls};
+    struct search search = {.req = req, .acls = acls, .waived = json_object()};
     search.depth_max = deepest_rule(creator, deepest_rule(acls->created, 0));
     int rc = OK;
     for (size_t i = 0; rc == OK && i < creator->n_rules; i++)
@@ -278,6 +372,7 @@ int policy_check_escape(struct request *req, const struct token_acls *acls)
     for (size_t i = 0; rc == OK && i < creator->n_templates; i++)
         if (creator->awaiting[i].rule->limits.factors != NULL)
             rc = check_template(&search, i);
+    json_decref(search.waived);
     buf_close(&search.path);
     buf_close(&search.scratch);
     return rc;

@@ -13,10 +13,15 @@ bool acl_some_rule_touches(const struct acl *acl, const char *prefix, unsigned c
 /* Whether any rule has sudo, which creating a token in a namespace below needs. */
 bool acl_grants_sudo(const struct acl *acl);
 
+/* Stands for a policy that grants everything in the new token's namespace. No real one has capitals in its name. */
+#define ANY_POLICY "ANY"
+
 struct token_acls {
     struct acl *creator, *created;
-    /* All policies that the new token could give to further tokens; a root ACL for any. NULL if it can create none. */
+    /* All policies that the new token could give to further tokens. NULL if it can create none. */
     struct acl *descendants;
+    /* Whether those who have approved the creation satisfy the factors too, so that the new token may lose them. */
+    int (*approvers_satisfy)(struct request *req, const json_t *factors, const char *capability, bool *ret_satisfy);
 };
 
 /* The request is the creator's, in the new token's namespace. ERR_DENIED names the controlled path. ERR_TIMEOUT. */

@@ -46,6 +46,7 @@ struct rule {
     struct rule_limits limits;
     int64_t expires_ns;      /* 0: never */
     const char *new_keyword; /* one that a member before FORMAT_EVENTS cannot parse, or NULL */
+    bool has_max_ttl;        /* in a control group, where a member before FORMAT_2_6 cannot parse it */
 };
 
 struct policy {
@@ -116,6 +117,7 @@ struct acl_rule {
     const struct grant {
         const char *policy;
         unsigned capabilities;
+        const json_t *factors; /* owned by the policy; or NULL */
     } * grants;
     size_t n_grants;
 };

@@ -117,6 +117,9 @@ int policy_read(struct request *req, const char *name, struct policy_record *ret
 /* An older leader would refuse every request of the tokens that have the policy. */
 static int check_format(struct request *req, const char *text, const struct policy *policy)
 {
+    for (size_t i = 0; i < policy->n_rules; i++)
+        if (policy->rules[i].has_max_ttl)
+            return request_require_format(req, FORMAT_2_6, "max_ttl in a control_group");
     const char *syntax = hcl_find_new_syntax(text);
     if (syntax != NULL)
         return request_require_format(req, FORMAT_2_5, syntax);
