@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/str.h"
 #include "core/engine/request.h"
 #include "core/node/events/events.h"
 #include "core/pipeline/pipeline.h"
@@ -19,7 +20,7 @@ static void add_headers(struct request *req, struct http_reply *reply)
     reply->n_headers = n;
 }
 
-struct http_reply outcome_of(struct request *req)
+static struct http_reply reply_of(struct request *req)
 {
     struct http_reply reply = {.status = req->http_status != 0 ? req->http_status : 200};
     add_headers(req, &reply);
@@ -31,10 +32,21 @@ struct http_reply outcome_of(struct request *req)
         return reply;
     }
     req->text = request_body(req, &reply.status); /* is wiped and freed with it */
-    if (reply.status == EVENTS_GRANTED && req->mount->engine->kind != ENGINE_SYSTEM)
-        reply.status = 502; /* a plugin may choose its status, but must not grant subscriptions */
     reply.content_type = req->content_type;
     reply.body = req->text;
     reply.body_len = req->text != NULL ? strlen(req->text) : 0;
+    return reply;
+}
+
+static bool is_subscription(const struct request *req)
+{
+    return req->mount->engine->kind == ENGINE_SYSTEM && str_starts_with(req->route->path, "events/subscribe/");
+}
+
+struct http_reply outcome_of(struct request *req)
+{
+    struct http_reply reply = reply_of(req);
+    if (reply.status == EVENTS_GRANTED && !is_subscription(req))
+        reply.status = 502; /* clients and plugins may choose some statuses, but must not grant subscriptions */
     return reply;
 }

@@ -60,7 +60,7 @@ static int status_code(struct request *req, enum core_standing standing, int *re
                          [CORE_ACTIVE] = active,
                          [CORE_SECONDARY] = active};
     *ret_code = codes[standing];
-    return OK;
+    return *ret_code != 101 ? OK : fail(req, ERR_INVALID, "status 101 is only for WebSockets");
 }
 
 /* Whether the disk keeps an unsealed node both from serving requests and from passing them on, or has damaged its

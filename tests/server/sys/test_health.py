@@ -44,6 +44,11 @@ def test_a_code_that_is_no_number_is_refused(node):
     assert health(node, uninitcode="many").status == 400
 
 
+def test_the_code_of_a_websocket_does_not_make_the_body_a_subscription(node):
+    health(node, uninitcode=101).refused(400, "status 101 is only for WebSockets")
+    assert health(node, activecode=101).status == 501
+
+
 def test_head_has_the_code_without_a_body(node):
     answer = health(node, method="HEAD")
     assert (answer.status, answer.raw) == (501, b"")
