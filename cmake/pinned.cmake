@@ -84,6 +84,9 @@ function(pinned_h2o source)
         file(CONFIGURE OUTPUT ${source}/weak.h CONTENT "#pragma weak h2o_mem_alloc_recycle\n#pragma weak h2o_mem_free_recycle\n")
         set_source_files_properties(${source}/lib/common/memory.c PROPERTIES COMPILE_OPTIONS "-include;${source}/weak.h")
     endif()
+    if(COFFER_SANITIZE MATCHES address) # each allocation from a request's pool gets a block of its own, which is guarded
+        replace_in_source(${source}/lib/common/memory.c "if (sz >= sizeof(pool->chunks->bytes) / 4)" "if (1)")
+    endif()
 endfunction()
 
 function(pinned_lmdb source)

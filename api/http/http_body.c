@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "api/http/http_private.h"
+#include "base/asan.h"
 #include "base/secret.h"
 
 /* h2o maps a body that is too large for memory to a file. Takes that file over; the body begins at an offset. */
@@ -32,6 +33,7 @@ static bool take_buffer(struct call *call, const h2o_req_t *req, h2o_socket_t *s
         end == input->_buf + input->capacity)
         return false;
     *end = '\0';
+    ASAN_POISON_MEMORY_REGION(end + 1, (size_t)(input->_buf + input->capacity - (end + 1)));
     call->buffer = input;
     call->pub.body = req->entity.base;
     h2o_buffer_init(&sock->input, &h2o_socket_buffer_prototype);

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "base/asan.h"
 #include "storage/state/integrity.h"
 #include "storage/state/store_private.h"
 
@@ -92,7 +93,7 @@ void store_view_end(struct store_view *view)
     version_unref(view->version);
     version_unref(view->moving);
     view->version = view->moving = NULL;
-    if (env == atomic_load(&store->env)) {
+    if (!HAS_ASAN && env == atomic_load(&store->env)) { /* AddressSanitizer cannot see the use of a spare */
         mdb_txn_reset(view->txn);
         view = atomic_exchange(&store->spares[thread_slot()].view, view);
     }
