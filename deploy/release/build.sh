@@ -44,6 +44,9 @@ check() {
 check_hardening() {
     archives=$(ninja -C "$DIR" -t commands -s coffer | tr ' ' '\n' | grep '\.a$' | grep -v /libcoffer_ | sort -u)
     [ -n "$archives" ] || die "the link command names no archive"
+    for build in "$DIR" "$DIR/libraries/curl.build"; do # the level leaves no trace in the files
+        ninja -C "$build" -t commands | grep -e -D_FORTIFY_SOURCE=3 >/dev/null || die "$build is not compiled with _FORTIFY_SOURCE=3"
+    done
     # shellcheck disable=SC2086
     (cd "$DIR" && sh "$TOP/deploy/release/check-hardening.sh" coffer $archives)
 }

@@ -26,7 +26,9 @@ a_source_with_another_checksum_is_refused() {
 check_archive() {
     case $(uname -m) in aarch64) branches=-mbranch-protection=standard ;; *) branches=-fcf-protection=full ;; esac
     printf '#include <stdio.h>\nvoid f(char *s) { char b[32]; sprintf(b, "%%s!", s); puts(b); }\n' |
-        cc -O2 -fstack-protector-strong -D_FORTIFY_SOURCE=2 "$branches" "$@" -xc -c -o f.o -
+        cc -O2 -fstack-protector-strong -D_FORTIFY_SOURCE=2 "$branches" -frecord-gcc-switches -fstack-clash-protection \
+            -fno-strict-overflow -fno-strict-aliasing -fno-delete-null-pointer-checks -ftrivial-auto-var-init=zero \
+            "${TRAPS:--fsanitize=bounds,object-size}" -fsanitize-undefined-trap-on-error "$@" -xc -c -o f.o -
     ar rc f.a f.o
     sh "$DEPLOY/release/check-hardening.sh" f.a
 }
@@ -35,6 +37,9 @@ an_archive_without_hardening_is_refused() {
     check_archive -O2
     fails_with "lacks the stack protector" sh "$HERE/scripts_test.sh" check_archive -fno-stack-protector
     fails_with "lacks _FORTIFY_SOURCE" sh "$HERE/scripts_test.sh" check_archive -U_FORTIFY_SOURCE
+    fails_with "lacks -fno-strict-aliasing" sh "$HERE/scripts_test.sh" check_archive -fstrict-aliasing
+    fails_with "lacks -ftrivial-auto-var-init=zero" sh "$HERE/scripts_test.sh" check_archive -fno-record-gcc-switches
+    fails_with "lacks -fsanitize=bounds,object-size" env TRAPS=-fsanitize=bounds sh "$HERE/scripts_test.sh" check_archive
 }
 
 provide() {
