@@ -48,7 +48,8 @@ PARTS="
     rest     asan_rest   asan,tools,counterparts AddressSanitizer and UBSan: engines and clusters
     rest     tsan        tsan,tools,counterparts ThreadSanitizer
     nightly  tour        release,tour_venv       the main job, with a release build
-    nightly  fuzz        fuzz,tools              fuzzing"
+    nightly  fuzz        fuzz,tools              fuzzing
+    nightly  fuzz_lines  fuzz,tools              the lines that the fuzz corpus executes in each parser"
 LOGS=$TOP/build/logs
 SIM= # the simulation's process, while it runs in the background
 # shellcheck source=tests/lib/verdict.sh

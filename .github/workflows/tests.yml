@@ -39,7 +39,7 @@ jobs:
       image: debian:${{ matrix.debian }}
       # The tests make network namespaces and mount file systems; an init process reaps the servers that they kill.
       options: --privileged --init
-    timeout-minutes: 150
+    timeout-minutes: 180
     steps:
       - name: Install what the checkout and the clients of other projects need
         run: apt-get -q update && apt-get -q -y --no-install-recommends install ca-certificates git curl bzip2
@@ -55,7 +55,18 @@ jobs:
         with:
           node-version: 20
       - uses: mamba-org/setup-micromamba@v2
+      - name: Restore the inputs that the fuzzers found in earlier nights
+        uses: actions/cache/restore@v4
+        with:
+          path: build/fuzz/corpus
+          key: fuzz-corpus-${{ matrix.debian }}-${{ github.run_id }}-${{ github.run_attempt }}
+          restore-keys: fuzz-corpus-${{ matrix.debian }}-
       - run: sh tests/run.sh nightly
+      - uses: actions/cache/save@v4
+        if: ${{ !cancelled() }}
+        with:
+          path: build/fuzz/corpus
+          key: fuzz-corpus-${{ matrix.debian }}-${{ github.run_id }}-${{ github.run_attempt }}
       - run: sh tests/bench/run.sh bounds
         if: ${{ !cancelled() }}
       - uses: actions/upload-artifact@v4
@@ -65,3 +76,4 @@ jobs:
           path: |
             build/logs
             build/fuzz/findings
+            build/fuzz/corpus

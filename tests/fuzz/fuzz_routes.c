@@ -98,12 +98,9 @@ static void tell(const struct http_call *call, const struct node_answer *answer)
             answer->status, answer->body != NULL ? answer->body : "");
 }
 
-/* An error that nobody has given a sentence is one that nobody has thought of. */
 static void check(const struct http_call *call, const struct node_answer *answer)
 {
-    bool is_ours = answer->rc == ERR_INTERNAL || answer->rc == ERR_CORRUPT || answer->rc == ERR_IO;
-    bool is_meant = !is_ours || strstr(answer->body, err_default_text(answer->rc)) == NULL;
-    if (is_meant && answer->status >= 200 && answer->status < 600)
+    if (node_is_explained(answer->rc, answer->body) && answer->status >= 200 && answer->status < 600)
         return;
     tell(call, answer);
     abort();
@@ -173,22 +170,10 @@ static bool make_request(struct maker *maker, const struct node_route *route)
     return is_harmful(route, method, status);
 }
 
-/* What a node keeps for the next request is no leak, and to look for it after each would take half of the time. */
-static void leave_leaks_to_the_end(int *argc, char ***argv)
-{
-    static char flag[] = "-detect_leaks=0";
-    char **args = calloc((size_t)*argc + 2, sizeof *args);
-    if (args == NULL)
-        abort();
-    memcpy(args, *argv, (size_t)*argc * sizeof *args);
-    args[(*argc)++] = flag;
-    *argv = args;
-}
-
 int LLVMFuzzerInitialize(int *argc, char ***argv)
 {
     shows = getenv("FUZZ_SHOW") != NULL;
-    leave_leaks_to_the_end(argc, argv);
+    node_leave_leaks_to_the_end(argc, argv);
     node_start();
     return 0;
 }

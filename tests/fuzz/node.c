@@ -34,6 +34,7 @@
 
 static struct core *core;
 static char dir[64];
+static bool is_isolated;
 
 static void die(const char *what, const struct err *err)
 {
@@ -88,28 +89,42 @@ static void run(struct request *req)
 
 static json_t *header_values(const struct request *req, const char *name)
 {
-    const char *value = http_call_header(req->front, name);
-    return value != NULL ? json_pack("[s]", value) : NULL;
+    return call_header_values(req->front, name);
 }
 
-void node_ask(const struct http_call *call, struct node_answer *ret_answer)
+struct request *node_run(const struct http_call *call, int *ret_refusal_status)
 {
     struct request *req = request_new(core);
     struct refusal refusal = {0};
-    *ret_answer = (struct node_answer){0};
     req->front = (void *)call;
     req->header_values = header_values;
     req->resume = on_resume;
     req->done = on_done;
-    req->opened = ROUTE_OPEN_REKEY | ROUTE_OPEN_ROOT;
-    if (call_read_request(call, req, &refusal) == OK) {
-        run(req);
-        ret_answer->rc = req->rc;
-        ret_answer->body = request_body(req, &ret_answer->status);
-    } else {
-        ret_answer->status = refusal.status;
+    req->opened = ROUTE_OPENABLE | ROUTE_OPEN_REKEY | ROUTE_OPEN_ROOT;
+    if (call_read_request(call, req, &refusal) != OK) {
+        *ret_refusal_status = refusal.status;
+        request_free(req);
+        return NULL;
     }
+    run(req);
+    return req;
+}
+
+void node_ask(const struct http_call *call, struct node_answer *ret_answer)
+{
+    *ret_answer = (struct node_answer){0};
+    struct request *req = node_run(call, &ret_answer->status);
+    if (req == NULL)
+        return;
+    ret_answer->rc = req->rc;
+    ret_answer->body = request_body(req, &ret_answer->status);
     request_free(req);
+}
+
+bool node_is_explained(int rc, const char *body)
+{
+    bool is_ours = rc == ERR_INTERNAL || rc == ERR_CORRUPT || rc == ERR_IO;
+    return !is_ours || strstr(body, err_default_text(rc)) == NULL;
 }
 
 /* ---- What is there ---- */
@@ -335,6 +350,7 @@ static void leave_network(void)
     if (fd < 0 || ioctl(fd, SIOCSIFFLAGS, &loopback) != 0)
         die("no loopback", NULL);
     close(fd);
+    is_isolated = true;
 }
 
 /* Nor is a database to be reached by its usual socket, the token of a pod to be read, or an instance's role asked for.
@@ -375,9 +391,25 @@ const char *node_dir(void)
     return dir;
 }
 
+bool node_is_isolated(void)
+{
+    return is_isolated;
+}
+
 struct core *node_core(void)
 {
     return core;
+}
+
+void node_leave_leaks_to_the_end(int *argc, char ***argv)
+{
+    static char flag[] = "-detect_leaks=0";
+    char **args = calloc((size_t)*argc + 2, sizeof *args);
+    if (args == NULL)
+        abort();
+    memcpy(args, *argv, (size_t)*argc * sizeof *args);
+    args[(*argc)++] = flag;
+    *argv = args;
 }
 
 void node_start(void)

@@ -18,6 +18,10 @@
 
 /* Before libFuzzer has threads. */
 void node_start(void);
+/* A node's caches are no leak, and to look for leaks after each input would take half of the time. */
+void node_leave_leaks_to_the_end(int *argc, char ***argv);
+/* False if this user may not create a network namespace. The node then shares the machine's network. */
+bool node_is_isolated(void);
 /* A directory where it may write files. */
 const char *node_dir(void);
 struct core *node_core(void);
@@ -36,6 +40,10 @@ struct node_answer {
 };
 /* Sends it through the pipeline as api/gateway/gateway.c does, and waits. */
 void node_ask(const struct http_call *call, struct node_answer *ret_answer);
+/* The same, but returns the finished request, which the caller frees. NULL if it was refused before the pipeline. */
+struct request *node_run(const struct http_call *call, int *ret_refusal_status);
+/* False for an internal error without a message of its own: nobody has thought of that case. */
+bool node_is_explained(int rc, const char *body);
 
 /* Puts back what requests may have taken away: the tokens above, the mounts of the routes, and a role "a" in each. */
 void node_mend(void);

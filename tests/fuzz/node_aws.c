@@ -1,16 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node_aws.h"
 
-#include <arpa/inet.h>
-#include <netinet/in.h>
 #include <pthread.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "base/buf.h"
+#include "listener.h"
 
 static struct {
     pthread_mutex_t mutex;
@@ -64,47 +61,14 @@ static void answer(int fd)
     buf_close(&head);
 }
 
-/* Reads the request to its end, so that the answer is not lost with what was not read. */
 static void serve(int fd)
 {
-    char request[65536];
-    size_t len = 0, wanted = sizeof request - 1;
-    while (len < wanted) {
-        ssize_t n = read(fd, request + len, wanted - len);
-        if (n <= 0)
-            return;
-        request[len += (size_t)n] = '\0';
-        const char *end = strstr(request, "\r\n\r\n"), *length = strcasestr(request, "Content-Length: ");
-        if (end != NULL)
-            wanted = (size_t)(end + 4 - request) + (length != NULL ? strtoul(length + 16, NULL, 10) : 0);
-        if (wanted >= sizeof request)
-            break;
-    }
-    answer(fd);
-}
-
-static void *run(void *arg)
-{
-    int listener = *(int *)arg;
-    for (;;) {
-        int fd = accept(listener, NULL, NULL);
-        if (fd < 0)
-            return NULL;
-        serve(fd);
-        close(fd);
-    }
+    char request[LISTENER_REQUEST_MAX];
+    if (listener_read_http(fd, request))
+        answer(fd);
 }
 
 void node_aws_start(void)
 {
-    static int listener;
-    struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons(NODE_AWS_PORT)};
-    pthread_t thread;
-    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-    listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    if (bind(listener, (struct sockaddr *)&address, sizeof address) != 0 || listen(listener, 16) != 0 ||
-        pthread_create(&thread, NULL, run, &listener) != 0) {
-        perror("node_aws");
-        abort();
-    }
+    listener_start(SOCK_STREAM, NODE_AWS_PORT, serve);
 }

@@ -1,41 +1,75 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# Runs the fuzz targets of a build. tests/run.sh builds them, and calls this for its parts "corpus" and "fuzz".
+# Runs the fuzz targets of a build. tests/run.sh builds them, and calls this for its parts "corpus", "fuzz" and "fuzz_lines".
 #
-#   sh tests/fuzz/run.sh replay build/asan       each input in tests/fuzz/corpus, once; every target must have some
-#   sh tests/fuzz/run.sh search build/fuzz 60    new inputs, for 60 s a target; those that fail go to build/fuzz/findings
+#   sh tests/fuzz/run.sh replay build/asan         each input in tests/fuzz/corpus, once; every target must have some
+#   sh tests/fuzz/run.sh search build/fuzz 60      new inputs, for 60 s a target, into build/fuzz/corpus, where the next search goes on
+#   sh tests/fuzz/run.sh merge build/fuzz [FOLDER] copies the smallest of those (or of FOLDER's) that reach new code to tests/fuzz/corpus
+#   sh tests/fuzz/run.sh coverage build/fuzz       the lines that tests/fuzz/corpus executes in the parsers of tests/fuzz/coverage.py
 #
-# Once a finding is fixed, copy its input into tests/fuzz/corpus.
+# Inputs that fail go to BUILD/findings. Once a finding is fixed, copy its input into tests/fuzz/corpus.
 set -u
 cd "$(dirname "$0")/../.." || exit
 MODE=$1
 BUILD=$2
-SEARCH_SECONDS=${3:-}
+ARGUMENT=${3:-}
 FINDINGS=$BUILD/findings
+KEPT=tests/fuzz/corpus
+SKIPPED=77 # a target's status if this machine cannot run it
 
-# fuzz NAME
-fuzz() {
-    if [ "$MODE" = replay ]; then
-        "$BUILD/tests/fuzz/fuzz_$1" -timeout=150 -artifact_prefix="$FINDINGS/$1-" "tests/fuzz/corpus/$1"/*
-    else
-        mkdir -p "$BUILD/corpus/$1" "tests/fuzz/corpus/$1"
-        "$BUILD/tests/fuzz/fuzz_$1" -timeout=10 -artifact_prefix="$FINDINGS/$1-" -max_total_time="$SEARCH_SECONDS" \
-            "$BUILD/corpus/$1" "tests/fuzz/corpus/$1"
+# run NAME OPTION …
+run() {
+    program=$BUILD/tests/fuzz/fuzz_$1 prefix=$FINDINGS/$1-
+    shift
+    "$program" -timeout=150 -artifact_prefix="$prefix" "$@"
+}
+
+# The seeds run by themselves, too: only then must their requests get the statuses that they name.
+replay() {
+    if ls "$KEPT/$1"/*.seed >/dev/null 2>&1; then
+        (export FUZZ_CHECK=1 && run "$1" "$KEPT/$1"/*.seed) || return
     fi
+    run "$1" "$KEPT/$1"/*
+}
+
+# Afterwards, drops the inputs that later ones have made needless, or the folder would grow every night.
+search() {
+    found=$BUILD/corpus/$1
+    seconds=$ARGUMENT
+    [ "$1" != anonymous ] || seconds=$((10 * seconds)) # it has the parsers of many targets
+    mkdir -p "$found" "$found.new" "$KEPT/$1"
+    run "$1" -timeout=10 -max_total_time="$seconds" "$found" "$KEPT/$1" && run "$1" -merge=1 "$found.new" "$found" &&
+        rm -r "$found" && mv "$found.new" "$found"
+}
+
+# Only an edge that no kept input takes counts as new, not how often it is taken.
+merge() {
+    found=${ARGUMENT:-$BUILD/corpus}/$1
+    [ -d "$found" ] || return 0
+    run "$1" -merge=1 -use_counters=0 "$KEPT/$1" "$found"
+}
+
+coverage() {
+    (export LLVM_PROFILE_FILE="$BUILD/coverage/$1.profraw" && run "$1" "$KEPT/$1"/*)
 }
 
 report() {
-    if fuzz "$1" >"$FINDINGS/$1.log" 2>&1; then
-        printf '  %-24s %s\n' "$1" "$(grep -o 'Done [0-9]* runs.*' "$FINDINGS/$1.log" || grep -c '^Executed' "$FINDINGS/$1.log")"
-        rm "$FINDINGS/$1.log"
-    else
-        tail -n 40 "$FINDINGS/$1.log"
+    log=$FINDINGS/$1.log
+    $MODE "$1" >"$log" 2>&1
+    case $? in
+    0) printf '  %-24s %s\n' "$1" "$(grep -Eo -m 1 'Done [0-9]* runs.*|[0-9]* new files' "$log" || grep -c '^Executed' "$log")" ;;
+    "$SKIPPED") tail -n 1 "$log" ;;
+    *)
+        tail -n 40 "$log"
         echo "FAILED fuzz_$1"
-    fi
+        return
+        ;;
+    esac
+    rm "$log"
 }
 
 mkdir -p "$FINDINGS"
-rm -f "$FINDINGS"/*.log
+rm -rf "$FINDINGS"/*.log "$BUILD/coverage"
 started=0
 for target in "$BUILD"/tests/fuzz/fuzz_*; do
     report "${target##*/fuzz_}" &
@@ -43,4 +77,5 @@ for target in "$BUILD"/tests/fuzz/fuzz_*; do
     [ $((started % $(nproc))) -ne 0 ] || wait
 done
 wait
-! ls "$FINDINGS"/*.log >/dev/null 2>&1
+! ls "$FINDINGS"/*.log >/dev/null 2>&1 || exit 1
+[ "$MODE" != coverage ] || python3 tests/fuzz/coverage.py "$BUILD"

@@ -213,3 +213,7 @@ tour() {
 fuzz() {
     sh tests/fuzz/run.sh search build/fuzz "$FUZZ_SECONDS"
 }
+
+fuzz_lines() {
+    sh tests/fuzz/run.sh coverage build/fuzz
+}

@@ -19,6 +19,7 @@ def join_body(cluster, through=None):
             "leader_ca_cert": cluster.authority.ca_file.read_text()}
 
 
+@pytest.mark.sanitized
 def test_a_node_with_wrong_keys_does_not_get_in(cluster, nodes):
     stranger = nodes.node(cls=Coffer, name="stranger")
     stranger.start()
@@ -33,6 +34,7 @@ def test_a_node_with_wrong_keys_does_not_get_in(cluster, nodes):
 
 
 @pytest.mark.cve("N-103")
+@pytest.mark.sanitized
 def test_asking_to_join_leaves_nothing_behind_on_the_leader(cluster, nodes):
     stranger = nodes.node(cls=Coffer, name="stranger")
     stranger.start()
@@ -177,6 +179,7 @@ def test_an_initialised_node_cannot_join_another_cluster(cluster, nodes):
 @pytest.mark.parametrize("body", [{}, {"leader_api_addr": ""}, {"leader_api_addr": "not an address"},
                                   {"leader_api_addr": "https://127.0.0.1:1"},
                                   {"leader_api_addr": "https://127.0.0.1:1", "leader_ca_cert": "no certificate"}])
+@pytest.mark.sanitized
 def test_joining_nobody_is_a_plain_error(node, body):
     answer = node.client().write("sys/storage/raft/join", **body)
     answer.refused(400, "failed to join raft cluster" if body.get("leader_api_addr") else "must be given")
@@ -184,6 +187,7 @@ def test_joining_nobody_is_a_plain_error(node, body):
 
 
 @pytest.mark.parametrize("answer", ["", "AAAA", "!!!!", "0" * 64, pytest.param("QUFB" * 1000, id="long")])
+@pytest.mark.sanitized
 def test_a_made_up_answer_to_the_challenge_is_refused(server, answer):
     client = server.client()
     challenge = client.write("sys/storage/raft/bootstrap/challenge", server_id="evil").ok(200).data["challenge"]
@@ -192,6 +196,7 @@ def test_a_made_up_answer_to_the_challenge_is_refused(server, answer):
     assert len(server.root.read("sys/storage/raft/configuration").ok(200).data["config"]["servers"]) == 1
 
 
+@pytest.mark.sanitized
 def test_a_challenge_that_is_missing_or_was_issued_to_another_node_is_refused(server: Coffer) -> None:
     client = server.client()
     other = client.write("sys/storage/raft/bootstrap/challenge", server_id="other").ok(200).data["challenge"]

@@ -166,6 +166,7 @@ def test_nodes_that_have_swapped_addresses_find_each_other(cluster: Cluster) -> 
     wait_serving(cluster)
 
 
+@pytest.mark.sanitized
 def test_a_sealed_node_tells_its_own_cluster_address_and_nothing_else(node: Node) -> None:
     node.initialise()
     told = node.client().read("sys/storage/raft/bootstrap/address").ok(200).json

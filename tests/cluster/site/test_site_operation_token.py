@@ -86,6 +86,7 @@ def test_a_new_token_replaces_the_previous_one_until_it_is_deleted(sites) -> Non
     node.client(second).read(MEMBERS).refused(403)
 
 
+@pytest.mark.sanitized
 def test_the_ceremony_needs_the_right_shares_and_a_secondary(sites) -> None:
     primary, secondary = (site.leader().client() for site in sites)
     shares = sites[0].cluster.keys.shares

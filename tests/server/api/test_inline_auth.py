@@ -5,7 +5,7 @@ import json
 
 import pytest
 
-pytestmark = pytest.mark.coffer_only
+pytestmark = [pytest.mark.coffer_only, pytest.mark.sanitized]
 
 
 def headers(user, password):

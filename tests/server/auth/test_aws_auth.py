@@ -14,7 +14,7 @@ from lib import settings
 from lib.aws_auth import OTHER, FalseSts, Mount, encoded, signed
 from lib.aws_metadata import Metadata
 
-pytestmark = pytest.mark.coffer_only
+pytestmark = [pytest.mark.coffer_only, pytest.mark.sanitized]
 
 
 @pytest.fixture

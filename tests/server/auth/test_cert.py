@@ -16,7 +16,7 @@ from lib import settings
 from lib.company import DAY, NOW, PEM, TEAM, Caller, Identity, NamelessSigner, Signer, name_of
 from lib.raw import Raw
 
-pytestmark = pytest.mark.coffer_only
+pytestmark = [pytest.mark.coffer_only, pytest.mark.sanitized]
 
 
 @pytest.fixture(scope="module")

@@ -21,7 +21,7 @@ from lib.process import wait_for
 from lib.tenants import administrator
 from lib.web import Request, Response, Service
 
-pytestmark = pytest.mark.coffer_only
+pytestmark = [pytest.mark.coffer_only, pytest.mark.sanitized]
 
 REVOKED = "no chain matching all constraints could be found for this login certificate"
 UNKNOWN = f"{REVOKED}; additionally got errors during verification: "

@@ -5,7 +5,7 @@ import pytest
 
 from lib.github import ACME, OTHERS, GitHub
 
-pytestmark = pytest.mark.coffer_only
+pytestmark = [pytest.mark.coffer_only, pytest.mark.sanitized]
 
 
 @pytest.fixture

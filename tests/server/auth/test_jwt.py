@@ -18,6 +18,8 @@ from lib.process import wait_for
 from lib.web import Service
 from lib.wire import server_tls
 
+pytestmark = pytest.mark.sanitized
+
 ALGORITHMS = ["RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "EdDSA"]
 
 

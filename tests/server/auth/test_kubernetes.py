@@ -15,7 +15,7 @@ from lib import settings
 from lib.kubernetes import REVIEWS, UID, Cluster
 from lib.process import wait_for
 
-pytestmark = pytest.mark.coffer_only
+pytestmark = [pytest.mark.coffer_only, pytest.mark.sanitized]
 
 
 @pytest.fixture

@@ -22,6 +22,8 @@ from lib.relay import LdapRelay
 from lib.slapd import BASE, PASSWORD, Slapd, entry, settings_for
 from lib.wire import has_hung_up
 
+pytestmark = pytest.mark.sanitized
+
 PEOPLE = ["ann", "bob", "carl"]
 RECORDED = pathlib.Path(__file__).with_name("ldap_openbao.json")
 BAD = "ldap operation failed: failed to bind as user"

@@ -18,7 +18,7 @@ from lib.oidc import BACK, CLIENT_ID, SECRET, Liar, Provider, begin, browse, fin
 from lib.process import wait_for
 from lib.web import Service
 
-pytestmark = pytest.mark.coffer_only
+pytestmark = [pytest.mark.coffer_only, pytest.mark.sanitized]
 
 DEVICE_GRANT = "urn:ietf:params:oauth:grant-type:device_code"
 

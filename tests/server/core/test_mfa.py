@@ -15,6 +15,8 @@ from lib import settings
 from lib.authenticator import App
 from lib.process import wait_for
 
+pytestmark = pytest.mark.sanitized
+
 DAY = 86400  # as a period it hardly ends while a test runs
 
 

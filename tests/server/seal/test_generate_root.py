@@ -9,7 +9,7 @@ from lib.auto_seal import initialise
 from lib.ceremony import give
 from lib.static_seal import StaticSeal
 
-pytestmark = pytest.mark.coffer_only
+pytestmark = [pytest.mark.coffer_only, pytest.mark.sanitized]
 
 ATTEMPT, UPDATE = "sys/generate-root/attempt", "sys/generate-root/update"
 OTP = "abcdefghijklmnopqrstuvwxyz01"

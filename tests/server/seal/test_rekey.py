@@ -12,7 +12,7 @@ from lib.ceremony import RECOVERY, begin, give, rekey
 from lib.process import wait_for
 from lib.static_seal import StaticSeal
 
-pytestmark = pytest.mark.coffer_only
+pytestmark = [pytest.mark.coffer_only, pytest.mark.sanitized]
 
 OPEN = "disable_unauthed_rekey_endpoints = false"
 NOT_STARTED = {"nonce": "", "started": False, "t": 0, "n": 0, "progress": 0, "pgp_fingerprints": None, "backup": False,

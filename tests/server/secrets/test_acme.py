@@ -20,7 +20,7 @@ from lib.process import wait_for
 from lib.web import Service
 from lib.wire import server_tls
 
-pytestmark = [pytest.mark.coffer_only, pytest.mark.needs_root]
+pytestmark = [pytest.mark.coffer_only, pytest.mark.needs_root, pytest.mark.sanitized]
 
 SILENT = ADDRESS.replace("198.18.5.", "198.18.6.")  # nothing answers there
 ACME_IDENTIFIER = x509.ObjectIdentifier("1.3.6.1.5.5.7.1.31")

@@ -21,7 +21,7 @@ from lib.node import Bao, Node
 from lib.process import wait_for
 from lib.vault import Vault
 
-pytestmark = [pytest.mark.coffer_only, pytest.mark.needs_root]
+pytestmark = [pytest.mark.coffer_only, pytest.mark.needs_root, pytest.mark.sanitized]
 
 DAY = 86400
 RAW = "raw_storage_endpoint = true"

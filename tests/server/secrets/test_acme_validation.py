@@ -19,7 +19,7 @@ from lib.node import Node
 from lib.web import Request, Response, Service
 from lib.wire import server_tls
 
-pytestmark = [pytest.mark.coffer_only, pytest.mark.needs_root]
+pytestmark = [pytest.mark.coffer_only, pytest.mark.needs_root, pytest.mark.sanitized]
 
 NAME = "www.example.test"
 RECORD = f"_acme-challenge.{NAME}"

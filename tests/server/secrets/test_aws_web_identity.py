@@ -25,7 +25,7 @@ from lib.strict_iam import StrictIam, error_response
 from lib.tenants import administrator
 from lib.web import Request, Response
 
-pytestmark = pytest.mark.coffer_only
+pytestmark = [pytest.mark.coffer_only, pytest.mark.sanitized]
 ACTION, AUDIENCE = "AssumeRoleWithWebIdentity", "sts.amazonaws.com"
 PAGE = (pathlib.Path(__file__).parents[3] / "docs/using/secrets/aws.md").read_text()
 

@@ -17,7 +17,7 @@ from lib.client import Client
 from lib.node import Node
 from lib.process import wait_for
 
-pytestmark = pytest.mark.coffer_only
+pytestmark = [pytest.mark.coffer_only, pytest.mark.sanitized]
 
 BACK = "http://localhost:8250/oidc/callback"
 

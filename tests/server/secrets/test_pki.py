@@ -23,6 +23,8 @@ from lib.client import Answer, Client
 from lib.holds import Hold, holdable, reaches
 from lib.process import wait_for
 
+pytestmark = pytest.mark.sanitized
+
 
 @pytest.fixture
 def pki(root, unique):

@@ -17,7 +17,7 @@ from lib.node import Node
 from lib.process import wait_for
 from lib.production import Production
 
-pytestmark = pytest.mark.coffer_only
+pytestmark = [pytest.mark.coffer_only, pytest.mark.sanitized]
 
 
 class Pki:

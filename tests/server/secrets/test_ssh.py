@@ -17,6 +17,8 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from lib import settings
 from lib.process import Process, wait_for
 
+pytestmark = pytest.mark.sanitized
+
 ME = getpass.getuser()
 KINDS = {"ed25519": "ed25519", "rsa": "rsa", "ec": "ecdsa"}  # as the engine calls them, and as ssh-keygen does
 

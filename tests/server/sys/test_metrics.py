@@ -14,7 +14,7 @@ from lib.process import wait_for
 from lib.static_seal import StaticSeal
 from lib.watch import Watch
 
-pytestmark = pytest.mark.coffer_only
+pytestmark = [pytest.mark.coffer_only, pytest.mark.sanitized]
 COUNTED_OFTEN = {"COFFER_FAILPOINTS": "rotator.look_often=error"}  # each second what is counted every ten minutes otherwise
 
 

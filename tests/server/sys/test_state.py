@@ -8,6 +8,8 @@ from lib.auto_seal import initialise
 from lib.holds import Hold, holdable
 from lib.static_seal import StaticSeal
 
+pytestmark = pytest.mark.sanitized
+
 
 @pytest.mark.coffer_only
 def test_a_request_is_listed_while_it_is_worked_on_and_no_longer(nodes):
