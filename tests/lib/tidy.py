@@ -19,7 +19,8 @@ TOP = pathlib.Path.cwd()
 BUILD = TOP / "build/test"
 PASSED = CACHE / "tidy"
 # The analyzer follows only calls of small functions. Deeper, it takes a quarter of an hour, and assumes that fail() may return OK.
-FLAGS = ("-Wno-unknown-warning-option", "-Wno-error", "-fno-caret-diagnostics",
+# clang 14 refuses the build's -ftrivial-auto-var-init=zero.
+FLAGS = ("-Wno-unknown-warning-option", "-Wno-error", "-fno-caret-diagnostics", "-ftrivial-auto-var-init=uninitialized",
          "-Xclang", "-analyzer-config", "-Xclang", "mode=shallow,max-nodes=20000")
 
 
