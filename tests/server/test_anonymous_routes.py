@@ -21,7 +21,7 @@ TESTED_BY = {
     "/identity/oidc/": "server/secrets/test_identity_provider.py server/secrets/test_identity_tokens.py "
                        "server/secrets/test_aws_web_identity.py",
     "/pki/": "server/secrets/test_pki.py server/secrets/test_pki_status.py server/secrets/test_pki_public.py server/secrets/test_acme.py",
-    "/ssh/": "server/secrets/test_ssh.py",
+    "/ssh/": "server/secrets/test_ssh.py server/secrets/test_ssh_revocation.py",
     "/sys/": "server/sys/test_health.py server/sys/test_state.py server/sys/test_metrics.py server/seal/test_init_and_unseal.py "
              "server/seal/test_generate_root.py server/seal/test_rekey.py server/core/test_mounts.py server/core/test_help.py",
     "/sys/mfa/": "server/core/test_mfa.py",
@@ -34,13 +34,13 @@ TESTED_BY = {
 def anonymous_routes() -> list[tuple[str, str]]:
     """(path, method), also of the routes that a listener can open."""
     sections = [part for part in (TESTS / "server/routes.txt").read_text().split("\n[") if part.startswith("needs no token")]
-    return re.findall(r"^(/\S+) (\w+)$", "\n".join(sections), re.M)
+    return re.findall(r"^(/\S+) (\w+)$", "\n".join(sections), re.MULTILINE)
 
 
 def has_seed(path: str, method: str) -> bool:
     """Replaying the corpus checks that the request gets the status that its seed names."""
     pattern = r"[^\s/]+".join(map(re.escape, re.split(r"\{\w+\}", path[1:])))
-    request = re.compile(rf"^(?!404|405)\d\d\d {method.upper()} {pattern}([? ]|$)", re.M)
+    request = re.compile(rf"^(?!404|405)\d\d\d {method.upper()} {pattern}([? ]|$)", re.MULTILINE)
     return any(request.search(seed.read_text()) for seed in SEEDS.glob("*.seed"))
 
 

@@ -17,7 +17,7 @@ from lib.openssh import listed, serial, sign
 from lib.process import wait_for
 from lib.tenants import administrator, records
 
-pytestmark = pytest.mark.coffer_only
+pytestmark = [pytest.mark.coffer_only, pytest.mark.sanitized]
 
 HOUR = 3600
 

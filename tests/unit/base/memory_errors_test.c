@@ -37,7 +37,7 @@ static void write_in_struct(void)
     static struct {
         volatile char bytes[SIZE], next;
     } record;
-    record.bytes[SIZE - 1 + excess] = 1;
+    record.bytes[SIZE - 1 + excess] = record.next;
 }
 
 static void write_in_buffer(void)
