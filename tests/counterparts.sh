@@ -9,5 +9,5 @@ exec 9>build/counterparts.lock
 flock 9
 python3 tests/plugins/build.py
 python3 tests/clients/build.py
-PYTHONPATH=tests python3 -m lib.conda kubernetes terraform
+PYTHONPATH=tests python3 -m lib.conda awscli kubernetes terraform
 python3 tests/lib/released.py

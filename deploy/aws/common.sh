@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# Shared by "publish" and "roll", which run in the directory that has the Terraform state and coffer-cluster/.
+# Shared by "publish", "roll" and "download", which run in the directory that has the Terraform state and coffer-cluster/.
 shopt -s inherit_errexit
 DIR=coffer-cluster
 TIMEOUT=${COFFER_AWS_TIMEOUT:-900}
@@ -14,19 +14,38 @@ cluster() {
     jq -er "$@" <<<"$CLUSTER"
 }
 
-read_cluster() {
+# read_outputs TOOL...: reads the module's outputs, and checks that these tools are installed.
+read_outputs() {
     local tool terraform=${TERRAFORM:-$(command -v tofu || echo terraform)}
-    for tool in "$terraform" aws coffer jq; do
+    for tool in "$terraform" "$@"; do
         command -v "$tool" >/dev/null || die "$tool is not installed"
     done
-    [[ $TIMEOUT =~ ^[1-9][0-9]*$ ]] || die "COFFER_AWS_TIMEOUT must be a number of seconds"
     CLUSTER=$("$terraform" output -json cluster) || die "run this in the directory where you applied the module"
+    AWS_REGION=$(cluster .region) BUCKET=$(cluster .bucket)
+    export AWS_REGION AWS_PAGER=''
+}
+
+read_cluster() {
+    read_outputs aws coffer jq
+    [[ $TIMEOUT =~ ^[1-9][0-9]*$ ]] || die "COFFER_AWS_TIMEOUT must be a number of seconds"
     [ -f $DIR/ca.pem ] || die "$DIR/ is missing. Fetch your copy, or for a new cluster, run \"coffer operator setup\""
     mapfile -t NODES < <(cluster '.groups | keys[]')
     # The shell's own settings may be those of another cluster.
     unset {COFFER,BAO,VAULT}_{ADDR,AGENT_ADDR,CACERT,NAMESPACE}
-    AWS_REGION=$(cluster .region) VAULT_ADDR=$(cluster .address)
-    export AWS_REGION AWS_PAGER='' VAULT_ADDR VAULT_CACERT=$DIR/ca.pem
+    VAULT_ADDR=$(cluster .address)
+    export VAULT_ADDR VAULT_CACERT=$DIR/ca.pem
+}
+
+# list_objects PREFIX: prints each object as JSON. Each page must name the bucket, or an empty response would pass for an empty list.
+list_objects() {
+    local page token=
+    while
+        page=$(aws s3api list-objects-v2 --bucket "$BUCKET" --prefix "$1" --no-paginate --output json ${token:+"--continuation-token=$token"}) &&
+            [ "$(jq -r .Name <<<"$page")" = "$BUCKET" ] || die "S3 did not list s3://$BUCKET/$1"
+        jq -c '.Contents[]?' <<<"$page"
+        token=$(jq -r '.NextContinuationToken // ""' <<<"$page")
+        [ -n "$token" ]
+    do :; done
 }
 
 # wait_until WHAT COMMAND...

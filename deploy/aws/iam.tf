@@ -58,10 +58,20 @@ resource "aws_iam_role_policy" "node" {
   policy = data.aws_iam_policy_document.node.json
 }
 
+# By position, since the ARNs may be unknown when planning. Other keys would detach the policies of existing clusters.
 resource "aws_iam_role_policy_attachment" "extra" {
   count      = length(var.extra_policy_arns)
   role       = aws_iam_role.node.name
   policy_arn = var.extra_policy_arns[count.index]
+}
+
+resource "aws_iam_role_policy_attachment" "named" {
+  for_each   = var.extra_policies
+  role       = aws_iam_role.node.name
+  policy_arn = each.value
+
+  # A policy that moves here from extra_policy_arns must be detached first, or it could end up detached.
+  depends_on = [aws_iam_role_policy_attachment.extra]
 }
 
 # ---- The aws secrets engine ----

@@ -68,9 +68,19 @@ resource "aws_network_interface" "node" {
   }
 }
 
+check "ssh" {
+  assert {
+    condition     = var.key_name != null && length(var.ssh_cidrs) > 0
+    error_message = "SSH needs both key_name and ssh_cidrs. Without another way into the machines, you cannot recover from two lost volumes."
+  }
+}
+
 locals {
+  # Without their comment lines, to leave room for extra_user_data.
+  scripts = { for name in ["provision", "archive", "monitor", "s3.sh"] : name => replace(file("${path.module}/${name}"), "/(?m)^ *# .*\n/", "") }
+
   user_data = [for index, node in local.nodes : base64encode(templatefile("${path.module}/user-data.tftpl", {
-    scripts = { for name in ["provision", "archive", "monitor"] : name => file("${path.module}/${name}") }
+    scripts = local.scripts
     extra   = var.extra_user_data
     environment = {
       AWS_DEFAULT_REGION = local.region

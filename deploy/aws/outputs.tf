@@ -17,7 +17,7 @@ output "setup_arguments" {
 }
 
 output "cluster" {
-  description = "For the scripts \"publish\" and \"roll\". A module that calls this one must pass it on under the same name."
+  description = "For the scripts \"publish\", \"roll\" and \"download\". A module that calls this one must pass it on under the same name."
   value = {
     address        = "https://${local.host}"
     architecture   = local.architecture

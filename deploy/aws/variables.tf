@@ -102,8 +102,15 @@ variable "audit_volume_size" {
   }
 }
 
+variable "extra_policies" {
+  description = "The ARNs of further IAM policies for the nodes' role, under names of your choice: { other_account = \"arn:aws:iam::...\" }."
+  type        = map(string)
+  default     = {}
+  nullable    = false
+}
+
 variable "extra_policy_arns" {
-  description = "Further IAM policies for the nodes' role, such as one that allows sts:AssumeRole."
+  description = "The same as a list. Change only its end: a policy whose position changes is detached, at least for a moment."
   type        = list(string)
   default     = []
   nullable    = false

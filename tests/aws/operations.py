@@ -25,8 +25,8 @@ ASSUME_ROLE = {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Actio
 
 
 class Operations(Scene):
-    def _wait_for_alarms(self, expected: Iterable[str]) -> None:
-        """Waits until the latest data points breach the alarms of exactly these nodes. moto does not evaluate alarms itself."""
+    def _wait_for_alarms(self, expected: Iterable[str], metric: str = "Problems") -> None:
+        """Waits until the latest data points breach this metric's alarms for exactly these nodes. moto does not evaluate alarms itself."""
         def is_breached(alarm: dict) -> bool | None:
             points = self.cloud.cloudwatch.get_metric_statistics(
                 **{name: alarm[name] for name in ("Namespace", "MetricName", "Dimensions", "Period")}, Statistics=[alarm["Statistic"]],
@@ -34,7 +34,8 @@ class Operations(Scene):
             return max(points, key=lambda point: point["Timestamp"])[alarm["Statistic"]] > alarm["Threshold"] if points else None
 
         since, expected = datetime.datetime.now(datetime.UTC), set(expected)
-        alarms = {re.findall(r"10[.\d]+", alarm["AlarmDescription"])[0]: alarm for alarm in self.cloud.cloudwatch.describe_alarms()["MetricAlarms"]}
+        alarms = {re.findall(r"10[.\d]+", alarm["AlarmDescription"])[0]: alarm for alarm in self.cloud.cloudwatch.describe_alarms()["MetricAlarms"]
+                  if alarm["MetricName"] == metric}
         wanted = {address: address in expected for address in self.cloud.machines}
         wait_for(f"the alarms are {wanted}", lambda: {address: is_breached(alarm) for address, alarm in alarms.items()} == wanted, timeout=400, every=5)
 
@@ -50,7 +51,7 @@ class Operations(Scene):
 
     def a_cluster_with_small_volumes_and_both_extras_serves(self) -> None:
         policy = self.cloud.iam.create_policy(PolicyName="other-account", PolicyDocument=json.dumps(ASSUME_ROLE))["Policy"]["Arn"]
-        self.desk.env.update(TF_VAR_volume_size=str(VOLUME_GIB), TF_VAR_extra_user_data=EXTRA_USER_DATA, TF_VAR_extra_policy_arns=json.dumps([policy]))
+        self.desk.env.update(TF_VAR_volume_size=str(VOLUME_GIB), TF_VAR_extra_user_data=EXTRA_USER_DATA, TF_VAR_extra_policies=json.dumps({"b": policy}))
         self._create()
         self.desk.run(START, SETUP_ANSWERS)
         self._log_in()
@@ -60,12 +61,16 @@ class Operations(Scene):
         for address in self.cloud.machines:
             assert self.desk.run(f"ssh admin@{address} sudo cat /root/extra").splitlines() == ["it ran: ${HOME} %{ if } $(date)"] * 2
 
+    def another_policy_is_attached_without_detaching_any(self) -> None:
+        policies = {"a": f"arn:aws:iam::{api.ACCOUNT}:policy/another", **json.loads(self.desk.env["TF_VAR_extra_policies"])}
+        assert "1 to add, 0 to change, 0 to destroy" in self.desk.run(f"tofu plan -var 'extra_policies={json.dumps(policies)}'")
+
     def the_alarms_notify_the_subscriber_and_are_quiet(self) -> None:
         self.desk.run(SUBSCRIBE)
         (subscription,) = api.client("sns").list_subscriptions()["Subscriptions"]
         alarms = self.cloud.cloudwatch.describe_alarms()["MetricAlarms"]
-        assert [(one["AlarmActions"], one["ComparisonOperator"], one["TreatMissingData"]) for one in alarms] == [
-            ([subscription["TopicArn"]], "GreaterThanThreshold", "breaching")] * 3
+        assert [(one["AlarmActions"], one["OKActions"], one["ComparisonOperator"], one["TreatMissingData"]) for one in alarms] == [
+            ([subscription["TopicArn"]], [subscription["TopicArn"]], "GreaterThanThreshold", "breaching")] * 6
         self._wait_for_alarms([])
 
     def an_expiring_certificate_and_a_stopped_server_set_off_their_nodes_alarms(self) -> None:
@@ -74,6 +79,7 @@ class Operations(Scene):
         self.desk.run("cp -r coffer-cluster ../short; coffer operator setup -dir=../short -certificate-ttl=20s\n" + install.format("../short"))
         self.desk.run(f"ssh admin@{stopped} sudo systemctl stop coffer")
         self._wait_for_alarms([expiring, stopped])
+        self._wait_for_alarms([stopped], "NotServing")
         assert expiring in self.cloud.balancer.healthy() and "certificate_expiring" in self.cloud.machines[expiring].console()
         self.desk.run(install.format("coffer-cluster") + f"\nssh admin@{stopped} sudo systemctl start coffer")
         self._wait_until_whole()

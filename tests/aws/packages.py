@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The two versions under test: the working tree, and the release that is upgraded. Their builds are kept between runs."""
+"""The versions under test: the working tree, and the releases that are upgraded. Their builds are kept between runs."""
 import pathlib
 import re
 import subprocess
@@ -7,7 +7,7 @@ import subprocess
 from lib import released, settings
 
 FOLDER = settings.TOP / "build/aws-packages"
-FORMER_COMMIT = "30cebe31"  # the first release with the module
+FIRST_COMMIT = "30cebe31"  # the first release with the module
 
 
 class Version:
@@ -32,13 +32,15 @@ class Version:
         subprocess.run(["cpack", "--config", self.folder / "CPackConfig.cmake"], check=True, umask=0o022, stdout=subprocess.DEVNULL)
 
 
-CURRENT, FORMER = Version("current", settings.TOP), Version(FORMER_COMMIT, FOLDER / f"{FORMER_COMMIT}-source")
+CURRENT = Version("current", settings.TOP)
+FIRST, LAST = (Version(commit, FOLDER / f"{commit}-source") for commit in (FIRST_COMMIT, released.RELEASES[-1]))
 
 
 def build_all() -> None:
-    if not any(FORMER.folder.glob("*.deb")):
-        FORMER.source.mkdir(parents=True, exist_ok=True)
-        archive = subprocess.run(["git", "archive", FORMER_COMMIT], cwd=settings.TOP, capture_output=True, check=True).stdout
-        subprocess.run(["tar", "-x", "-C", FORMER.source], input=archive, check=True)
-        FORMER.build()
+    for release in (FIRST, LAST):
+        if not any(release.folder.glob("*.deb")):
+            release.source.mkdir(parents=True, exist_ok=True)
+            archive = subprocess.run(["git", "archive", release.folder.name], cwd=settings.TOP, capture_output=True, check=True).stdout
+            subprocess.run(["tar", "-x", "-C", release.source], input=archive, check=True)
+            release.build()
     CURRENT.build()

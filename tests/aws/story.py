@@ -75,6 +75,7 @@ class Story(Scene):
     def the_engine_is_optional_and_image_and_name_can_be_chosen(self) -> None:
         image = api.release_image(0)
         plan = self.desk.run(f"tofu plan -state=empty -var 'engine_actions=[]' -var ami_id={image} -var dns_name=coffer.example.com")
+        assert "SSH needs both" not in plan and "SSH needs both" in self.desk.run("tofu plan -state=empty -var 'ssh_cidrs=[]'")
         assert image in plan and "https://coffer.example.com" in plan and "aws_iam_role_policy.engine" not in plan
 
     def state_and_user_data_hold_no_secret(self) -> None:

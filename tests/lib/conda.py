@@ -15,6 +15,7 @@ BUILD = pathlib.Path(__file__).resolve().parents[2] / "build"
 SETS = {
     "actionlint": ("actionlint=1.7.12",),
     "aws": ("opentofu=1.11.5", "terraform-provider-aws=6.46.0", "awscli=2.36.47"),
+    "awscli": ("awscli=2.36.47",),
     "charts": ("kubernetes-helm=4.2.0", "coredns=1.8.4", "prometheus=2.34.0"),
     "kubernetes": ("kubernetes-server=1.34.3", "kubernetes-client=1.34.3", "etcd=3.4.16"),
     "mongodb": ("mongodb=8.3.7", "pymongo"),
