@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * cluster_disk.c — how much room there is left on the disks of log and state, and what comes of it.
+ * cluster_disk.c — how much room, in bytes and inodes, is left on the disks of log and state, and what comes of it.
  *
  * Below the first mark the core refuses what makes the store grow, and a node with room leads; below the second, any
  * that is above it. Both are far from the end, so that deleting, revoking and handing over still work. For the case
@@ -10,6 +10,7 @@
  */
 #include <fcntl.h>
 #include <stdio.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -26,9 +27,15 @@
 #define PATH_SIZE    4200
 #define SILENT_MS    5000 /* a member that is silent for longer is not expected to store anything */
 
+/* A node needs few inodes: some for the growth of its log, whose files hold at least LOG_FILE_MIN bytes each. */
+#define INODES_LOW    32
+#define INODES_SCARCE 8
+#define LOG_FILE_MIN  (UINT64_C(1) << 20)
+
 struct marks {
     struct cluster_marks at;
     uint64_t reserve, free;
+    uint64_t free_inodes; /* UINT64_MAX if the file system has no limit, such as btrfs */
 };
 
 static uint64_t part_of(uint64_t size, uint64_t part, uint64_t max)
@@ -49,16 +56,27 @@ static bool read_marks(const char *dir, struct marks *ret)
         return false;
     cluster_disk_marks((uint64_t)fs.f_blocks * fs.f_frsize, &ret->at);
     ret->free = (uint64_t)fs.f_bavail * fs.f_frsize;
+    ret->free_inodes = fs.f_files > 0 ? fs.f_favail : UINT64_MAX;
     ret->reserve = part_of((uint64_t)fs.f_blocks * fs.f_frsize, RESERVE_PART, RESERVE_MAX);
     return true;
 }
 
 /* What was said before holds until there is an eighth more than its mark, so that it does not change back and forth. */
+static enum cluster_room room_at(uint64_t free, struct cluster_marks at, enum cluster_room before)
+{
+    uint64_t scarce = before >= CLUSTER_ROOM_SCARCE ? at.scarce + at.scarce / 8 : at.scarce;
+    uint64_t low = before >= CLUSTER_ROOM_LOW ? at.low + at.low / 8 : at.low;
+    return free < scarce ? CLUSTER_ROOM_SCARCE : free < low ? CLUSTER_ROOM_LOW : CLUSTER_ROOM_ENOUGH;
+}
+
+static enum cluster_room room_for_files(const struct marks *marks, enum cluster_room before)
+{
+    return room_at(marks->free_inodes, (struct cluster_marks){.low = INODES_LOW, .scarce = INODES_SCARCE}, before);
+}
+
 static enum cluster_room room_of(const struct marks *marks, enum cluster_room before)
 {
-    uint64_t scarce = before >= CLUSTER_ROOM_SCARCE ? marks->at.scarce + marks->at.scarce / 8 : marks->at.scarce;
-    uint64_t low = before >= CLUSTER_ROOM_LOW ? marks->at.low + marks->at.low / 8 : marks->at.low;
-    return marks->free < scarce ? CLUSTER_ROOM_SCARCE : marks->free < low ? CLUSTER_ROOM_LOW : CLUSTER_ROOM_ENOUGH;
+    return MAX(room_at(marks->free, marks->at, before), room_for_files(marks, before));
 }
 
 /* ---- The reserve ---- */
@@ -126,10 +144,14 @@ static void tell(struct cluster *cluster, enum cluster_room room, const char *di
         [CLUSTER_ROOM_SCARCE] =
             "the disk is almost completely full: another node takes over leadership, if one has enough space",
     };
-    log_write(room == CLUSTER_ROOM_ENOUGH ? LOG_INFO : LOG_WARN, "raft",
-              "%s: %s (%llu MiB free; the limits are %llu and %llu)", dir, what[room],
-              (unsigned long long)marks->free >> 20, (unsigned long long)marks->at.low >> 20,
-              (unsigned long long)marks->at.scarce >> 20);
+    if (room != CLUSTER_ROOM_ENOUGH && room_for_files(marks, room) == room)
+        log_warn("raft", "%s: %s (%llu inodes free; the limits are %d and %d)", dir, what[room],
+                 (unsigned long long)marks->free_inodes, INODES_LOW, INODES_SCARCE);
+    else
+        log_write(room == CLUSTER_ROOM_ENOUGH ? LOG_INFO : LOG_WARN, "raft",
+                  "%s: %s (%llu MiB free; the limits are %llu and %llu)", dir, what[room],
+                  (unsigned long long)marks->free >> 20, (unsigned long long)marks->at.low >> 20,
+                  (unsigned long long)marks->at.scarce >> 20);
     atomic_store(&cluster->room, room);
     cluster_fitness_post(cluster);
 }
@@ -174,7 +196,8 @@ uint64_t cluster_disk_spare(struct cluster *cluster)
     struct marks marks;
     if (!read_marks(store_dir(cluster->options.store), &marks))
         return UINT64_MAX;
-    return marks.free > marks.at.scarce / 2 ? marks.free - marks.at.scarce / 2 : 0;
+    uint64_t spare = marks.free > marks.at.scarce / 2 ? marks.free - marks.at.scarce / 2 : 0;
+    return marks.free_inodes < INODES_LOW ? MIN(spare, marks.free_inodes * LOG_FILE_MIN) : spare;
 }
 
 static bool member_has_room(const struct cluster_member *member, uint64_t bytes)

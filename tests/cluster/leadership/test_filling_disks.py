@@ -106,9 +106,9 @@ def test_the_failure_tolerance_does_not_count_a_standby_that_may_soon_store_noth
         wait_for(f"it is {tolerance}", lambda n=tolerance: cluster.root.read("sys/storage/raft/autopilot/state").data["failure_tolerance"] == n)
 
 
-def use_up_inodes(node: Node) -> None:
+def use_up_inodes(node: Node, left: int = 0) -> None:
     disk = os.statvfs(node.data_dir)
-    subprocess.run(["mount", "-o", f"remount,nr_inodes={disk.f_files - disk.f_ffree}", node.data_dir.parent], check=True)
+    subprocess.run(["mount", "-o", f"remount,nr_inodes={disk.f_files - disk.f_ffree + left}", node.data_dir.parent], check=True)
 
 
 def autopilot(cluster: Cluster) -> Any:
@@ -136,6 +136,25 @@ def test_the_failure_tolerance_does_not_count_a_standby_that_is_out_of_inodes(no
 
     subprocess.run(["mount", "-o", "remount,nr_inodes=10000", standby.data_dir.parent], check=True)
     wait_for("one node may fail again", lambda: autopilot(cluster)["failure_tolerance"] == 1)
+
+
+def test_a_lack_of_inodes_counts_as_a_full_disk_before_any_write_fails(nodes: Any, disks: dict[str, Path]) -> None:
+    def wait_for_room(node: Node, state: str) -> None:
+        wait_for(f"{node.name} is {state}", lambda: node.api("GET", "sys/health").json["disk_space"] == state)
+
+    cluster = start(nodes, disks)
+    leader, *standbys = cluster.nodes
+    snapshot = cluster.root.read("sys/storage/raft/snapshot").ok(200).raw
+    for left, state in ((20, "low"), (100, "enough"), (0, "scarce")):
+        for standby in standbys:
+            use_up_inodes(standby, left)
+            wait_for_room(standby, state)
+    wait_for("no node may fail", lambda: autopilot(cluster)["failure_tolerance"] == 0)
+    cluster.root.request("POST", "sys/storage/raft/snapshot", raw=snapshot).refused(503, "too few standbys")
+
+    use_up_inodes(standbys[0], 100)
+    use_up_inodes(leader, 20)
+    wait_for("the node with inodes leads", standbys[0].is_leader)
 
 
 def test_a_restore_needs_room_on_a_majority_and_its_refusal_stops_no_writes(nodes: Any, disks: dict[str, Path]) -> None:
