@@ -1,8 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* libraries.c — NOTE_LIBRARIES is followed by a JSON object whose keys are the names of the needed libraries. */
+/*
+ * libraries.c — NOTE_LIBRARIES is followed by a JSON object whose keys are the names of the needed libraries.
+ * MISSING_FILE has the same form.
+ */
 #include "core/node/health/libraries.h"
 
+#include <limits.h>
+#include <stdio.h>
+
 #include "base/clock.h"
+#include "base/file.h"
+#include "base/format.h"
 #include "base/json.h"
 #include "base/json_text.h"
 #include "base/log.h"
@@ -13,11 +21,14 @@
 
 #define ROUND_MS     3000
 #define SEARCH_PAUSE 200 /* the pause between searches, as a multiple of the last search's duration */
+#define MISSING_FILE "missing-libraries.json"
+#define MISSING_MAX  65536
 
 struct libraries {
     struct background_job job;
-    uint64_t searched_index; /* only the job uses this member and the next */
+    uint64_t searched_index; /* only the job uses this member and the next two */
     int64_t next_search_ms;
+    bool all_reported; /* do_all_report() in the previous round */
 
     pthread_mutex_t mutex; /* guards what follows */
     json_t *needed, *missing;
@@ -48,6 +59,44 @@ json_t *libraries_missing(struct core *core)
 
 /* ---- On every node ---- */
 
+/*
+ * A node remembers what it lacked. Otherwise it would look complete after a restart, until the leader's next note, and
+ * a leader with the same lack would hand over to it. Errors are ignored, since the file only saves that hand-over.
+ */
+static void save_missing(struct core *core, const json_t *missing)
+{
+    char path[PATH_MAX];
+    struct buf text = BUF_INIT;
+    struct err err = {0};
+    snprintf(path, sizeof path, "%s/" MISSING_FILE, core->options.data_dir);
+    json_put(&text, missing);
+    if (json_object_size(missing) == 0 || file_replace(path, text.data, text.len, 0600, &err) != OK)
+        (void)remove(path);
+    buf_close(&text);
+}
+
+/* Returns a new object, or NULL. */
+static json_t *load_missing(struct core *core)
+{
+    char path[PATH_MAX];
+    struct buf text = BUF_INIT;
+    struct err err = {0};
+    json_t *missing = NULL;
+    snprintf(path, sizeof path, "%s/" MISSING_FILE, core->options.data_dir);
+    if (file_read(path, MISSING_MAX, &text, &err) != OK || json_parse(buf_str(&text), text.len, &missing, NULL) != OK)
+        missing = NULL;
+    buf_close(&text);
+    return missing;
+}
+
+/* Releases before 2.5 report no lack. Beside them, a lack is no handicap, or they would look fitter than they are. */
+static bool do_all_report(struct core *core)
+{
+    struct store_position position;
+    store_position(core->store, &position, NULL);
+    return position.format >= FORMAT_2_5 || cluster_format(core->cluster) >= FORMAT_2_5;
+}
+
 /* Returns a new object that maps each missing library to its error. Ignores names that only a newer leader knows. */
 static json_t *find_missing(struct core *core, const json_t *needed)
 {
@@ -62,7 +111,7 @@ static json_t *find_missing(struct core *core, const json_t *needed)
     return missing;
 }
 
-static void check_own_libraries(struct core *core, const json_t *needed)
+static void check_own_libraries(struct core *core, const json_t *needed, bool is_handicap)
 {
     struct libraries *libraries = core->node->libraries;
     json_t *missing = find_missing(core, needed), *cause;
@@ -71,7 +120,9 @@ static void check_own_libraries(struct core *core, const json_t *needed)
         if (json_object_get(libraries->missing, name) == NULL) /* needs no lock: only this thread replaces it */
             log_warn("core", "this node cannot load %s, which a mount needs: %s", name, json_string_value(cause));
     }
-    core_set_degraded(core, CORE_LACKS_LIBRARY, json_object_size(missing) > 0);
+    core_set_degraded(core, CORE_LACKS_LIBRARY, is_handicap && json_object_size(missing) > 0);
+    if (libraries->missing == NULL ? needed != NULL : !json_equal(missing, libraries->missing))
+        save_missing(core, missing);
     set_shared(libraries, &libraries->missing, missing);
 }
 
@@ -148,7 +199,7 @@ static void lead_round(struct core *core, uint64_t epoch, json_t *former)
         if (json_object_get(needed, name) == NULL)
             json_object_del(former, name);
     }
-    check_own_libraries(core, former);
+    check_own_libraries(core, former, core->node->libraries->all_reported);
     if (needed != NULL)
         tell_members(core, needed);
     json_decref(needed);
@@ -160,17 +211,25 @@ static int64_t run_round(void *arg)
 {
     struct core *core = arg;
     uint64_t epoch = core_leader_epoch(core);
+    bool all_report = do_all_report(core);
     json_t *needed = get_shared(core->node->libraries, &core->node->libraries->needed);
     if (epoch != 0)
         lead_round(core, epoch, needed);
     else
-        check_own_libraries(core, needed);
+        check_own_libraries(core, needed, all_report);
+    core->node->libraries->all_reported = all_report;
     json_decref(needed);
     return ROUND_MS;
 }
 
 static void libraries_start(struct core *core)
 {
+    json_t *missed = load_missing(core);
+    if (missed != NULL) {
+        check_own_libraries(core, missed, do_all_report(core));
+        core->node->libraries->all_reported = do_all_report(core);
+        set_shared(core->node->libraries, &core->node->libraries->needed, missed);
+    }
     job_start(&core->node->libraries->job, "libraries", ROUND_MS, run_round, core);
 }
 
