@@ -73,9 +73,10 @@ const struct command site_commands[] = {
      "$ coffer operator site status\n",
      NULL, 0, 0, COMMAND_FORMAT},
     {"operator site switch", operator_site_switch, "Swap a secondary with its primary, without loss", "[PRIMARY-ADDR]",
-     "Checks the secondary at -address and the token. Then demotes the primary, promotes the secondary, and makes the "
-     "former primary follow it. If the command is interrupted, run it again. PRIMARY-ADDR is needed only if you cannot "
-     "reach the primary at the addresses that the secondary knows.\n\n"
+     "Checks the secondary at -address, the token, and that the primary can read the secondary's data format. Then "
+     "demotes the primary, promotes the secondary, and makes the former primary follow it. If the command is "
+     "interrupted, run it again. PRIMARY-ADDR is needed only if you cannot reach the primary at the addresses that the "
+     "secondary knows.\n\n"
      "$ coffer operator site switch -address=https://west1.example.com:8200\n",
      switch_options, 0, 1, COMMAND_HOLD_ATTENDED},
     {"operator site promote", operator_site_promote, "Promote a secondary whose primary is lost", "",

@@ -9,9 +9,10 @@
 #include "cli/options.h"
 #include "cli/output/output.h"
 
-#define STEP_TIMEOUT_MS   60000
-#define STATUS_TIMEOUT_MS 10000
-#define PAUSE_US          50000
+#define STEP_TIMEOUT_MS    60000
+#define STATUS_TIMEOUT_MS  10000
+#define VERSION_TIMEOUT_MS 3000
+#define PAUSE_US           50000
 
 /* ---- Opening ---- */
 
@@ -118,12 +119,17 @@ bool endpoint_poll(struct endpoint *site)
     return true;
 }
 
+static void open_probe(struct endpoint *probe, const struct endpoint *site, const char *address)
+{
+    open_endpoint(probe, &site->cli);
+    json_object_set_new(probe->cli.options, "address", json_string_nocheck(address));
+    json_object_del(probe->cli.options, "agent-address");
+}
+
 bool endpoint_probe(struct endpoint *site, const char *address, bool has_certificate)
 {
     struct endpoint probe;
-    open_endpoint(&probe, &site->cli);
-    json_object_set_new(probe.cli.options, "address", json_string_nocheck(address));
-    json_object_del(probe.cli.options, "agent-address");
+    open_probe(&probe, site, address);
     if (!has_certificate) {
         json_object_del(probe.cli.options, "client-cert");
         json_object_del(probe.cli.options, "client-key");
@@ -131,6 +137,19 @@ bool endpoint_probe(struct endpoint *site, const char *address, bool has_certifi
     bool works = endpoint_poll(&probe);
     close_endpoint(&probe);
     return works;
+}
+
+const char *endpoint_version(struct endpoint *site, const char *address)
+{
+    struct endpoint probe;
+    json_t *reply = NULL;
+    open_probe(&probe, site, address);
+    api_set_token(&probe.cli, "");
+    api_set_timeout(&probe.cli, VERSION_TIMEOUT_MS);
+    int rc = api_call(&probe.cli, "GET", "sys/seal-status", NULL, NULL, &reply);
+    const char *version = cli_printf(&site->cli, "%s", rc == OK ? json_str(reply, "version", "") : "");
+    close_endpoint(&probe);
+    return version;
 }
 
 /*

@@ -52,5 +52,7 @@ bool endpoint_is_streaming(const struct endpoint *site);
 bool endpoint_has_problem(const struct endpoint *site, const char *kind);
 /* Whether a new connection to this address of the site works, with or without this command's client certificate. */
 bool endpoint_probe(struct endpoint *site, const char *address, bool has_certificate);
+/* Returns the version of the node at this address of the site, or "" if it does not answer promptly or hides it. */
+const char *endpoint_version(struct endpoint *site, const char *address);
 
 #endif

@@ -17,6 +17,11 @@ const char *site_format_ms(struct cli *cli, int64_t ms);
 /* Prints a secondary's problems to standard error. */
 void site_print_problems(struct endpoint *site);
 
+/* ---- format.c ---- */
+
+/* Returns the newest format (base/format.h) that all nodes of the site can read, or 0 if it is unknown. */
+int site_read_format(struct endpoint *site);
+
 /* ---- promote.c ---- */
 
 /* Returns once the site serves requests. *ret_result is the response's data, owned by the endpoint. */

@@ -159,6 +159,20 @@ static int check_reversed_link(struct switchover *s)
                       "-link client_cert_file=FILE -link client_key_file=FILE, with files on the primary's nodes.");
 }
 
+/* A site cannot follow a primary that writes a newer format. The sites themselves notice only after the promotion. */
+static int check_formats(struct switchover *s)
+{
+    if (is_ignored(s->to, "format"))
+        return EXIT_OK;
+    int readable = site_read_format(s->from), written = site_read_format(s->to);
+    if (readable == 0 || written <= readable)
+        return EXIT_OK;
+    return cli_refuse("The secondary would write format %d, which the primary's nodes cannot all read. So the primary "
+                      "could not follow it, and you could not switch back. Upgrade the primary first. Or add "
+                      "-ignore=format, upgrade it after the switch, and then run this command again.",
+                      written);
+}
+
 static int check_capability(struct endpoint *site, const char *path, const char *capability)
 {
     json_t *reply;
@@ -204,7 +218,7 @@ static int check_preconditions(struct switchover *s)
             "%s has not handed over to this site, so their data may differ. Use \"coffer operator site %s\".",
             endpoint_address(s->from), endpoint_has(s->to, "mode", "primary") ? "join" : "promote");
     if (check_secondary(s) != EXIT_OK || confirm_warnings(s->to) != EXIT_OK || check_token(s) != EXIT_OK ||
-        check_not_waiting(s) != EXIT_OK || check_reversed_link(s) != EXIT_OK)
+        check_not_waiting(s) != EXIT_OK || check_reversed_link(s) != EXIT_OK || check_formats(s) != EXIT_OK)
         return cli_refuse("Nothing was changed.");
     if (json_array_size(json_list_at(s->from->status, "secondaries")) > 1)
         fputs("WARNING! The other secondaries must join the new primary afterwards.\n", stderr);
@@ -274,7 +288,8 @@ static const struct {
     {await_hand_over, NOBODY_SERVES},
     {promote_secondary, NOBODY_SERVES},
     {reverse_link, "The new primary serves, but has no secondary. Run this command again to finish the switch. Add "
-                   "-link if the former primary needs another address, CA or client certificate to reach it."},
+                   "-link if the former primary needs another address, CA or client certificate to reach it. If it "
+                   "runs an older release, upgrade it first."},
 };
 
 static int switch_sites(struct endpoint *to, struct endpoint *from)

@@ -243,3 +243,13 @@ def test_a_nodes_certificate_is_checked_for_its_key_its_ca_and_each_host() -> No
         assert roots in run(*check, roots, "10.0.0.1", code=1)
     shutil.copy(DIR / "nodes/b/tls/node.key", DIR / "nodes/10.0.0.1/tls")
     assert "does not belong" in run(*check, DIR / "ca.pem", "10.0.0.1", code=1)
+
+
+def test_a_later_run_warns_of_a_drain_time_that_an_earlier_release_left_too_short() -> None:
+    run(released.binary("30cebe31"), "operator", "setup", "-admin-password-file=password", "-balancer=lb", "-balancer-type=nlb", "a", "b")
+    file = DIR / "nodes/a/coffer.hcl"
+    former = file.read_text()
+    assert set_up().count('Set drain_time = "55s"') == 2 and file.read_text() == former
+    for value, is_short in {'"54s"': True, "54": True, '"55s"': False, "55": False, '"1m"': False, '"soon"': False, "{": False}.items():
+        file.write_text(former.replace('"15s"', value))
+        assert (f"in {file}." in set_up()) == is_short, value

@@ -156,6 +156,13 @@ const struct upgrade_rule upgrade_command_rules[] = {
                "need `-accept`.",
      .advice = "If you imported: check `audit list`, and run `operator import -check` on the old snapshot.",
      .page = "operating/migrating.md#1-prepare"},
+    {.id = "import-repeated-keys",
+     .changes_exit_code = true,
+     .from = UP_TO_30CEBE31,
+     .change = "`operator import` exits with 2 if a JSON policy repeats a key, even with the same value. Only the last "
+               "value counts here, so a `deny` could be lost without notice.",
+     .advice = "Write each key once on the old server, or add the `-accept` that the error names.",
+     .page = "operating/migrating.md#restrictions-that-cannot-be-imported"},
     {.id = "cli-status-hint",
      .from = UP_TO_0533FF59,
      .change = "`status` prints its hint only if standard output is a terminal. With `kubectl exec -t`, the hint got "

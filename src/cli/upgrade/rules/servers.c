@@ -51,18 +51,30 @@ const struct upgrade_rule upgrade_server_rules[] = {
      .advice = "Leave them out until the last node is upgraded."},
     {.id = "format-8",
      .from = UP_TO_0C1B5559,
+     .needs_action = true,
      .change = "Once the last node is upgraded, the cluster writes format 8, which earlier releases cannot read. Until "
                "then, fields that are harmful to ignore get 400.",
-     .advice = "Save a snapshot before the upgrade: it is the only way back afterwards. Upgrade secondary sites first: "
-               "an older site cannot follow an upgraded primary.",
+     .advice = "Save a snapshot before the upgrade: afterwards, the only way back is to restore it into a new, "
+               "empty cluster. Upgrade secondary sites first: an older site cannot follow an upgraded primary.",
      .page = "operating/how-to/upgrading.md#downgrading"},
     {.id = "missing-library",
      .from = UP_TO_30CEBE31,
+     .needs_action = true,
      .change = "A node that lacks a library which a mount or an MFA method needs has the finding `library_missing`. If "
                "the leader has the library, autopilot calls that node unhealthy, and a step-down to it gets 503. At a "
                "secondary site, it is the problem `plugin`. Such a node counted as fit, and failed once it led.",
      .advice = "Install the package that `coffer status` names, or disable the mount.",
      .page = "operating/deploying.md#optional-libraries"},
+    {.id = "missing-library-restart",
+     .from = FROM_0C1B5559,
+     .change = "A node remembers a missing library across restarts, in `missing-libraries.json` in its data directory. "
+               "If all nodes lacked one, each restart of a standby moved the leadership to it."},
+    {.id = "free-inodes",
+     .from = UP_TO_0C1B5559,
+     .change = "With fewer than 32 free inodes, a node's `disk_space` is `low`, so it refuses requests that add data "
+               "or hands over. Such a node counted as fit until a write failed, and a restore could hang.",
+     .advice = "Check `df -i` for the data directory.",
+     .page = "reference/limits.md#disk-space"},
     {.id = "low-disk-leader",
      .from = UP_TO_0533FF59,
      .change = "A leader whose `disk_space` is `low` hands over to a node that has room, and `sys/step-down` from "
@@ -353,8 +365,25 @@ const struct upgrade_rule upgrade_server_rules[] = {
          "For an NLB, `operator setup` writes a `drain_time` of 55 s. With less, new connections can fail while a "
          "node stops. After `drain_time`, a stopping node keeps idle connections for at most 15 s; it kept them "
          "for `drain_time` again. The systemd unit waits 165 s for a stop instead of 90.",
-     .advice = "Behind an NLB, raise `drain_time` in each node's `coffer.hcl`.",
+     .advice = "Behind an NLB, raise `drain_time` in each node's `coffer.hcl`. `sys/step-down` answers only after "
+               "that time, so give its callers a longer timeout: hvac's default is 30 s.",
      .page = "operating/load-balancers.md#aws"},
+    {.id = "aws-module-uploads",
+     .from = FROM_30CEBE31 | FROM_0C1B5559,
+     .needs_action = true,
+     .change = "In the module `deploy/aws`, a transfer counts only if S3 confirms it. With AWS CLI 2.33 or later, a "
+               "closed or stalled connection counted as success: `publish` said `Published`, `aws s3 sync` skipped "
+               "files, and the machines of 2.5.0 deleted audit files that had not arrived. Debian 13's own CLI is "
+               "older. An audit file of more than 1 GiB now becomes several objects.",
+     .advice = "If your machines have such a CLI, roll them soon. Fetch the log with `./download audit`: `coffer audit "
+               "search` reports missing entries.",
+     .page = "operating/aws.md#search-the-audit-log"},
+    {.id = "aws-module-alarms",
+     .from = FROM_30CEBE31 | FROM_0C1B5559,
+     .change = "The module `deploy/aws` adds an alarm `not-serving` for each node, and all alarms also notify when "
+               "they end. A plan warns unless `key_name` and `ssh_cidrs` are both set.",
+     .advice = "The new alarms fire until `./roll` has replaced the machines.",
+     .page = "operating/aws.md#5-subscribe-to-the-alarms"},
     {.id = "terraform-module",
      .from = FROM_30CEBE31,
      .change =
@@ -416,6 +445,13 @@ const struct upgrade_rule upgrade_server_rules[] = {
                "primary waits for another secondary. `join` stores a new `-primary-ca-cert`, and after a failure "
                "disables the replication that it enabled.",
      .page = "operating/second-site.md#checking"},
+    {.id = "site-switch-format",
+     .changes_exit_code = true,
+     .from = FROM_A40FF679 | FROM_0533FF59 | FROM_30CEBE31 | FROM_0C1B5559,
+     .change = "`operator site switch` refuses beforehand if the primary cannot read the secondary's data format. It "
+               "failed after the promotion, and left the new primary without a secondary.",
+     .advice = "Upgrade both sites before you switch, or add `-ignore=format`.",
+     .page = "operating/second-site.md#upgrades"},
     {.id = "site-switch-seals",
      .from = FROM_0533FF59,
      .change = "If it would seal a namespace, `operator site switch` warns, and asks only on a terminal. It refused.",
