@@ -90,7 +90,7 @@ static bool adopt(struct expiry *expiry, const char *common)
         adoption.uids = NULL;
     } while (found == PENDING_AT_ONCE);
     if (n > 0)
-        log_info("lease", "%zu leases were waiting for revocation when leadership changed. They are being revoked now",
+        log_info("lease", "%zu credentials were being created when leadership changed. Those that no client got are revoked",
                  n);
     return true;
 }

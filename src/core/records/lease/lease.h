@@ -29,6 +29,9 @@
  */
 int lease_take_along(struct request *req, const struct mount *mount, const struct namespace *to, const char *id,
                      json_t *record) MUST_CHECK;
+/* After a mount has moved: gives its timers below `from` IDs below its present path. Blocks. */
+int lease_rename_timers(struct core *core, uint64_t epoch, const char *namespace_id, const char *mount_uuid,
+                        const char *from, struct err *err) MUST_CHECK;
 
 /* ERR_INVALID "invalid lease" / "lease not found". */
 int lease_get(struct request *req, const char *id, struct lease **ret_lease) MUST_CHECK;

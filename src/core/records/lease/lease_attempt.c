@@ -80,8 +80,10 @@ static int mark_ended(struct request *req, const struct attempt *attempt, struct
 }
 
 /* Copies the members that later steps need, because the lease is freed with its transaction. */
-static void copy_lease(struct attempt *attempt, const struct lease *lease)
+static void copy_lease(struct request *req, struct attempt *attempt, const struct lease *lease)
 {
+    snprintf(attempt->path, sizeof attempt->path, "%s", request_whole_path(req, lease_creation_path(req, lease)));
+    attempt->is_timer = lease->is_timer;
     snprintf(attempt->mount_uuid, sizeof attempt->mount_uuid, "%s", lease->mount_uuid);
     json_decref(attempt->data);
     attempt->data = json_incref(lease->data);
@@ -105,7 +107,7 @@ static int claim_lease(struct request *req, void *arg)
         return rc;
     if (attempt->plan != PLAN_EXTEND)
         rc = mark_ended(req, attempt, lease);
-    copy_lease(attempt, lease);
+    copy_lease(req, attempt, lease);
     return rc;
 }
 
@@ -210,16 +212,26 @@ static int settle_lease(struct request *req, void *arg)
     return rc;
 }
 
-static void log_outcome(const struct attempt *attempt)
+static void log_revocation(const struct attempt *attempt)
 {
     const char *error = err_text(&attempt->error);
     if (attempt->plan == PLAN_DROP)
-        log_warn("lease", "dropped a lease that can no longer be revoked, because its mount is gone");
+        log_warn("lease", "dropped a lease that can no longer be revoked, because its mount is gone: %s",
+                 attempt->path);
     else if (attempt->is_forced && attempt->error.code != OK)
-        log_warn("lease", "dropped a lease by force, although it could not be revoked: %s", error);
+        log_warn("lease", "dropped a lease by force, although it could not be revoked: %s: %s", attempt->path, error);
     else if (attempt->n_failures % LOG_EVERY == 1)
-        log_warn("lease", "cannot revoke a lease (attempt %lld, will be retried): %s", (long long)attempt->n_failures,
-                 error);
+        log_warn("lease", "cannot revoke a lease (attempt %lld, will be retried): %s: %s",
+                 (long long)attempt->n_failures, attempt->path, error);
+}
+
+static void log_timer(const struct attempt *attempt)
+{
+    if (attempt->is_forced && attempt->plan != PLAN_DROP)
+        log_warn("lease", "stopped the scheduled rotation or tidy of %s by force", attempt->path);
+    else if (attempt->n_failures % LOG_EVERY == 1)
+        log_warn("lease", "the scheduled rotation or tidy of %s failed (attempt %lld, will be retried): %s",
+                 attempt->path, (long long)attempt->n_failures, err_text(&attempt->error));
 }
 
 int attempt_finish(struct attempt *attempt, attempt_settler *settle, void *result, struct err *err)
@@ -229,7 +241,10 @@ int attempt_finish(struct attempt *attempt, attempt_settler *settle, void *resul
         request_run_within(attempt->core, attempt->epoch, namespace_id_in(attempt->id), settle_lease, &settlement, err);
     if (rc != OK)
         return rc;
-    log_outcome(attempt);
+    if (attempt->is_timer)
+        log_timer(attempt);
+    else
+        log_revocation(attempt);
     if (attempt->error.code == OK || attempt->is_forced)
         return OK;
     return err_set(err, attempt->error.code, "%s", err_text(&attempt->error));

@@ -24,6 +24,8 @@ struct attempt {
     /* Set by the first transaction. */
     enum attempt_plan plan;
     char mount_uuid[64];
+    char path[256]; /* for the log: the namespace and path of the request that created it, cut short if need be */
+    bool is_timer;
     json_t *data;
     int64_t expires_s, due_s, calls;
 

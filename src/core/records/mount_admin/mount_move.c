@@ -11,6 +11,7 @@
 #include "base/secret.h"
 #include "base/wait.h"
 #include "core/context/core_private.h"
+#include "core/records/lease/lease.h"
 #include "core/records/mount_admin/mount_private.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/namespace/namespace_rules.h"
@@ -216,6 +217,16 @@ static int leave(struct core *core, uint64_t epoch, const struct mount_moving *j
     return rc == OK ? insist(core, epoch, forget, job, err) : rc;
 }
 
+/* Timers run under any ID, so a failure does not fail the move. */
+static void rename_timers(struct core *core, uint64_t epoch, const struct mount_moving *job)
+{
+    struct err err = {0};
+    const char *namespace_id = job->into != NULL ? job->into : job->namespace_id;
+    if (strcmp(job->from, job->to) != 0 &&
+        lease_rename_timers(core, epoch, namespace_id, job->uuid, job->from, &err) != OK)
+        log_warn("core", "the rotations of %s are still listed below %s: %s", job->to, job->from, err_text(&err));
+}
+
 int mount_finish_moving(struct core *core, uint64_t epoch, const struct mount_moving *job, struct err *err)
 {
     int rc = OK;
@@ -232,7 +243,11 @@ int mount_finish_moving(struct core *core, uint64_t epoch, const struct mount_mo
         (void)failpoint("mount.after_arrival");
     }
     quotas_follow(core); /* those of the mount hold at its new path */
-    return rc == OK && job->into != NULL ? leave(core, epoch, job, err) : rc;
+    if (rc == OK && job->into != NULL)
+        rc = leave(core, epoch, job, err);
+    if (rc == OK)
+        rename_timers(core, epoch, job);
+    return rc;
 }
 
 /* Its batches are bounded. A budget's refusal would stop the rollback too, and leave the mount unavailable. */
