@@ -12,7 +12,7 @@
 
 /* Times are seconds of cluster time. */
 struct ended_lease {
-    const json_t *data;  /* as given to lease_begin() */
+    const json_t *data;  /* as given to lease_begin(), or with the last REVOKE_AGAIN */
     int64_t expires_s;   /* when its TTL ends */
     int64_t due_s;       /* when its revocation became due; before expires_s if it was revoked early */
     bool mount_is_going; /* its mount or namespace is being removed or moved, so do not return REVOKE_AGAIN */
@@ -30,7 +30,7 @@ enum revoke_outcome {
     REVOKE_NOT_FOUND,
     /* Only from revoke(): the credential is disabled, and clean_up() has to remove the rest. */
     REVOKE_NEEDS_CLEANUP,
-    /* Only from revoke(): the credential is disabled, and revoke() has to be called again at again_s. */
+    /* The credential is disabled, and revoke() has to be called again at again_s. */
     REVOKE_AGAIN,
 };
 
@@ -45,6 +45,7 @@ struct revoke_result {
     enum revoke_outcome outcome;
     int rc;                    /* with REVOKE_FAILED */
     int64_t again_s;           /* with REVOKE_AGAIN, in cluster time */
+    json_t *data;              /* with REVOKE_AGAIN: a new reference that replaces the lease's data; or NULL */
     enum revoke_access access; /* with REVOKE_NEEDS_CLEANUP, and when clean_up() fails */
 };
 

@@ -92,6 +92,11 @@ int builtin_check_mode(const struct database *database, enum sql_mode accepted, 
         is_writable ? ". If the users belong on this server, set allow_read_only=true in the connection" : "");
 }
 
+bool builtin_has_peers(const struct database *database)
+{
+    return database->sql != NULL && database->sql->has_peers != NULL && database->sql->has_peers(database->connection);
+}
+
 /* ---- Opening and closing ---- */
 
 static int choose_driver(struct database *database, struct err *err)
@@ -218,6 +223,7 @@ int builtin_try_login(struct database *database, const json_t *config, struct er
         rc = log_in_with_former(database, config);
     if (rc == OK)
         (void)!builtin_find_mode(database, &(struct err){0});
+    database->has_peers = rc == OK && builtin_has_peers(database);
     hang_up(database);
     return rc;
 }

@@ -45,12 +45,30 @@ static int each_account(struct database *database, const struct leased_user *use
     return result;
 }
 
+/* The doubts of the last look at a user's sessions replace earlier ones. */
 static int end_sessions(struct database *database, const struct sql_user *account, struct err *err)
 {
-    int rc = account->keeps_sessions ? OK : database->sql->end_sessions(database->connection, account, err);
+    if (account->keeps_sessions)
+        return OK;
+    json_t *doubts = json_object();
+    int rc = database->sql->end_sessions(database->connection, account, doubts, err);
     if (rc == ERR_EXISTS)
         lease_warn(database->req, 0, "%s", err_text(err));
+    doubts_note(database, account->name, doubts);
     return rc == ERR_EXISTS ? OK : rc;
+}
+
+int builtin_recheck_sessions(struct database *database, const json_t *doubts, int64_t doubted_s, struct err *err)
+{
+    const char *name;
+    json_t *ids;
+    json_object_foreach((json_t *)doubts, name, ids) {
+        const struct sql_user user = {.name = name, .was_locked_out = true, .doubts = ids, .doubted_s = doubted_s};
+        int rc = end_sessions(database, &user, err);
+        if (rc != OK)
+            return rc;
+    }
+    return OK;
 }
 
 static int lock_out(struct database *database, const struct sql_user *account, struct err *err)
@@ -244,8 +262,10 @@ int builtin_drop_orphan(struct database *database, const char *name, const char 
 {
     const struct leased_user user = {.name = name, .accounts = accounts_find(database, NULL, name), .owner = owner};
     database->why_kept = NULL;
+    database->doubts = NULL;
     int rc = each_account(database, &user, lock_out, err);
     if (rc != ERR_TIMEOUT)
         rc = builtin_drop_user(database, &user, err);
+    doubts_give_up(database->req, database->doubts);
     return rc == OK && database->why_kept != NULL ? err_set(err, ERR_EXISTS, "%s", database->why_kept) : rc;
 }

@@ -83,6 +83,15 @@ void database_disconnect(struct request *req, const char *name)
     plugin_drop(key_of(req, name));
 }
 
+int database_open_to_revoke(struct request *req, const json_t *data, struct database *ret)
+{
+    const char *name = json_str(data, "db_name", "");
+    json_t *config;
+    *ret = (struct database){0};
+    int rc = database_config_get_former(req, name, &config);
+    return rc == OK ? database_open(req, name, config, SQL_STANDBY, ret) : rc;
+}
+
 int database_verify(struct request *req, const char *name, const json_t *config, struct err *err)
 {
     struct database database;
@@ -93,6 +102,8 @@ int database_verify(struct request *req, const char *name, const json_t *config,
     }
     if (rc == OK && builtin_check_mode(&database, SQL_READ_ONLY_BY_DEFAULT, err) != OK)
         settings_warn(req, "%s", err_text(err));
+    if (rc == OK && database.has_peers)
+        settings_warn(req, "%s", DATABASE_PEERS_WARNING);
     database_close(&database);
     return rc;
 }

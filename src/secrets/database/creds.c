@@ -190,6 +190,8 @@ static int hand_out(struct request *req, struct database *database, const struct
 {
     const struct new_user *user = &order->user;
     bool is_intended = strcmp(user->name, json_str(lease_pending_data(req), "username", "")) == 0;
+    if (!json_flag(user->role, "keep_sessions", false) && builtin_has_peers(database))
+        lease_add_data(req, "has_peers", json_true());
     if (is_intended)
         database_close(database);
     if (database_is_plugin(order->config)) {

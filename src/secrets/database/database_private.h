@@ -96,6 +96,8 @@ void database_digest(const json_t *config, unsigned char ret_digest[TARGET_SETTI
  */
 int database_open(struct request *req, const char *name, const json_t *config, enum sql_mode accepted,
                   struct database *ret) MUST_CHECK;
+/* database_open() for the connection of a lease with this data, also if it was deleted or leads to a replica. */
+int database_open_to_revoke(struct request *req, const json_t *data, struct database *ret) MUST_CHECK;
 /* Unlocks, and leaves the connection for the next caller. May be called twice. */
 void database_close(struct database *database);
 /* Closes the connections that are kept under this name. */
@@ -199,6 +201,24 @@ int expiration_renew_user(struct database *database, const struct user_renewal *
 void statements_conceal(struct err *err, const char *sent, const char *password, sql_put *put);
 /* Takes a text out of an error wherever it stands whole. */
 void conceal_secret(struct err *err, const char *secret);
+
+/* ---- doubts.c ---- */
+
+#define DATABASE_PEERS_WARNING                                                                                         \
+    "other servers of this database cluster take writes too, and Coffer ends sessions only on the one that it "        \
+    "reaches. A revoked user's sessions on the others can read and write until they disconnect"
+
+/* Sets the sessions of a user in database->doubts. Takes over the reference to ids. */
+void doubts_note(struct database *database, const char *username, json_t *ids);
+/* The result of a revocation that has succeeded but for these doubts, which may be NULL. */
+struct revoke_result doubts_keep_lease(struct request *req, const struct ended_lease *lease, const json_t *doubts);
+/* Whether the lease is kept only for its doubts. Then doubts_recheck() is all that is left of its revocation. */
+bool doubts_are_open(const struct ended_lease *lease);
+struct revoke_result doubts_recheck(struct request *req, const struct ended_lease *lease);
+/* Warns that nobody will look at these sessions again, unless there are none. */
+void doubts_give_up(struct request *req, const json_t *doubts);
+/* The engine's revoke_warnings(). */
+void doubts_forecast(struct request *req, const struct ended_lease *lease);
 
 /* ---- unleased.c ---- */
 

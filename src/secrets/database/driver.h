@@ -28,6 +28,8 @@ struct database {
     bool is_pooled;       /* the server is behind a pooler such as PgBouncer; see sql_driver */
     bool is_unchanged;    /* the last set_password() failed, and certainly had no effect */
     const char *why_kept; /* why the last user was locked but not dropped; owned by the request */
+    bool has_peers;       /* set by try_login(); see sql_driver */
+    json_t *doubts;       /* sessions that may outlive a revocation, see doubts.c; owned by the request; or NULL */
 
     /* Only for built-in drivers. */
     const struct sql_driver *sql;
@@ -108,6 +110,8 @@ int builtin_find_mode(struct database *database, struct err *err) MUST_CHECK;
  * covers it. SQL_READ_ONLY_LOGIN is always accepted.
  */
 int builtin_check_mode(const struct database *database, enum sql_mode accepted, struct err *err) MUST_CHECK;
+/* Whether other servers of the database's cluster take writes, and so may have sessions that Coffer cannot end. */
+bool builtin_has_peers(const struct database *database);
 /* Whether passwords must be hashed before they are sent to the database. */
 bool database_hashes_passwords(const json_t *config);
 /*
@@ -120,6 +124,9 @@ int database_lock(struct database *database, struct err *err) MUST_CHECK;
 
 int builtin_lock_out(struct database *database, const struct leased_user *user, bool *ret_needs_drop, struct err *err);
 int builtin_drop_user(struct database *database, const struct leased_user *user, struct err *err);
+/* Looks again at the sessions in `doubts`, and sets database->doubts to those that are left. */
+int builtin_recheck_sessions(struct database *database, const json_t *doubts, int64_t doubted_s,
+                             struct err *err) MUST_CHECK;
 /* Locks out and drops a user that has no lease. Returns ERR_EXISTS if the user was locked but not dropped. */
 int builtin_drop_orphan(struct database *database, const char *name, const char *owner, struct err *err) MUST_CHECK;
 

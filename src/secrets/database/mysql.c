@@ -299,6 +299,7 @@ static const char *last_warning(const struct sql_connection *connection)
         .lock_user = mysql_lock_user, .last_failure = last_failure, .last_was_partial = last_was_partial,              \
         .last_warning = last_warning, .find_mode = find_mode, .check_none_pending = check_none_pending,                \
         .inspect_user = mysql_inspect_user, .end_sessions = mysql_end_sessions, .writes_to_replicas = true,            \
+        .has_peers = mysql_has_peers,                                                                                  \
     }
 
 const struct sql_driver sql_mysql = DRIVER(

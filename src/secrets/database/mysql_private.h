@@ -69,6 +69,8 @@ struct sql_connection {
 
     /* What earlier statements have shown about the server and the login. */
     bool lacks_innodb, lacks_global_priv, lacks_performance_schema, has_process_privilege, has_too_many_tables;
+    int64_t standalone_until_ms;    /* until then, mysql_has_peers() does not ask again */
+    int64_t blocked_until_ms;       /* until then, mysql_lock_user() waits only briefly */
     struct mysql_definers definers; /* the last listing */
     json_t *sessions;               /* see mysql_sessions.c; or NULL */
     int64_t sessions_expire_ms;
@@ -117,7 +119,12 @@ int mysql_drop_user(struct sql_connection *connection, const struct sql_user *us
 
 /* ---- mysql_sessions.c ---- */
 
-int mysql_end_sessions(struct sql_connection *connection, const struct sql_user *user, struct err *err);
+int mysql_end_sessions(struct sql_connection *connection, const struct sql_user *user, json_t *ret_doubts,
+                       struct err *err);
+
+/* ---- mysql_peers.c ---- */
+
+bool mysql_has_peers(struct sql_connection *connection);
 
 /* ---- mysql_definers.c ---- */
 

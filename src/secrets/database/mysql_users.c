@@ -2,11 +2,13 @@
 /* mysql_users.c — MariaDB and MySQL: locking users out and dropping them. A user has an account for each host. */
 #include <string.h>
 
+#include "base/clock.h"
 #include "secrets/database/mysql_private.h"
 
 #define SYNTAX_ERROR      1064
 #define READ_ONLY_SESSION 1792
 #define IS_A_DEFINER      4006
+#define BLOCKED_MS        30000 /* how long a lock that has timed out is taken for a sign of a backup */
 #define ACCOUNT           "'{{name}}'@'{{host}}'"
 /* MariaDB's account statements ignore lock_wait_timeout, so it is applied as a statement time limit. */
 #define LOCK            MARIADB_TIME_LIMIT("@@lock_wait_timeout") "ALTER USER " ACCOUNT " ACCOUNT LOCK"
@@ -204,6 +206,24 @@ static int spare_replication(struct sql_connection *connection, struct err *err)
 }
 
 /*
+ * Once a lock has timed out, the next ones wait only for a second. Otherwise a backup would keep each revocation from
+ * ending its sessions until all those before it in the queue had waited in vain.
+ */
+static int lock_accounts(struct sql_connection *connection, const struct sql_user *user, struct err *err)
+{
+    bool had_failed = connection->has_failed, is_blocked = clock_steady_ms() < connection->blocked_until_ms;
+    connection->needs_reset |= is_blocked;
+    int rc = is_blocked ? mysql_run(connection, "SET SESSION lock_wait_timeout = 1", err) : OK;
+    if (rc == OK)
+        rc = run_for_accounts(connection, LOCK, user, err);
+    is_blocked = rc == ERR_UPSTREAM && connection->failure == SQL_BUSY;
+    connection->blocked_until_ms = is_blocked ? clock_steady_ms() + BLOCKED_MS : 0;
+    if (is_blocked)
+        connection->has_failed = had_failed; /* the next revocation gets this connection */
+    return rc;
+}
+
+/*
  * MySQL before 5.7 and MariaDB before 10.4 cannot lock accounts, so the user is dropped instead. That is not done on a
  * replica, where it would make the drop that is replicated from the primary fail.
  */
@@ -212,7 +232,7 @@ int mysql_lock_user(struct sql_connection *connection, const struct sql_user *us
     forget_accounts(connection);
     int rc = user->is_at_replica ? spare_replication(connection, err) : OK;
     if (rc == OK)
-        rc = run_for_accounts(connection, LOCK, user, err);
+        rc = lock_accounts(connection, user, err);
     if (rc == ERR_UPSTREAM && my.mysql_errno(connection->mysql) == READ_ONLY_SESSION &&
         /* The server may be a demoted primary, so allow writes only for the lock. */
         (rc = spare_replication(connection, err)) == OK)

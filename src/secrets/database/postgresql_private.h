@@ -141,7 +141,8 @@ bool postgresql_failed_with(const struct sql_connection *connection, const char 
 /* These implement the sql_driver functions of the same names, in postgresql_users.c and postgresql_drop.c. */
 int postgresql_find_user(struct sql_connection *connection, const struct sql_user *user, enum sql_user_state *ret_state,
                          struct err *err);
-int postgresql_end_sessions(struct sql_connection *connection, const struct sql_user *user, struct err *err);
+int postgresql_end_sessions(struct sql_connection *connection, const struct sql_user *user, json_t *ret_doubts,
+                            struct err *err);
 int postgresql_run_as_member(struct sql_connection *connection, const char *text, const struct sql_user *user,
                              struct err *err);
 int postgresql_keep_user(struct sql_connection *connection, const struct sql_user *user, struct err *err);

@@ -126,8 +126,10 @@ static int signal_sessions(struct sql_connection *connection, const struct sql_u
     return rc != OK ? rc : connection->has_row ? postgresql_run_steps(connection, terminate, user, err) : ERR_NOTFOUND;
 }
 
-int postgresql_end_sessions(struct sql_connection *connection, const struct sql_user *user, struct err *err)
+int postgresql_end_sessions(struct sql_connection *connection, const struct sql_user *user, json_t *ret_doubts,
+                            struct err *err)
 {
+    (void)ret_doubts; /* PostgreSQL always shows the login */
     if (json_object_get(connection->oids, user->name) == NULL)
         return check_nameless_sessions(connection, user, err);
     int64_t until_ms = clock_steady_ms() + SQL_SESSION_END_MS;

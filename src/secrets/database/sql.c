@@ -99,3 +99,12 @@ void sql_fill(const char *text, const struct sql_place *places, sql_put *put, st
         text += len > 0 ? len : 1;
     }
 }
+
+void sql_put_session_ids(struct buf *buf, const json_t *ids)
+{
+    const char *id;
+    json_t *value;
+    json_object_foreach((json_t *)ids, id, value) {
+        buf_printf(buf, "%s%s", buf->len > 0 ? ", " : "", id);
+    }
+}

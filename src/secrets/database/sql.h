@@ -8,6 +8,7 @@
 #ifndef COFFER_SECRETS_DATABASE_SQL_H
 #define COFFER_SECRETS_DATABASE_SQL_H
 
+#include <jansson.h>
 #include <stdbool.h>
 
 #include "base/buf.h"
@@ -21,6 +22,9 @@
 /* How long to wait for sessions that were told to end, and how often to look. */
 #define SQL_SESSION_END_MS  5000
 #define SQL_SESSION_POLL_MS 2
+/* The beginning and the end of each warning about sessions whose user is unknown. */
+#define SQL_UNIDENTIFIED    "the server does not say whose some busy sessions are. "
+#define SQL_HOW_TO_IDENTIFY "Turn performance_schema on; in MariaDB, also grant Coffer's login SELECT on performance_schema.threads"
 
 struct sql_connection;
 
@@ -35,6 +39,9 @@ struct sql_user {
     bool keeps_sessions;
     bool was_locked_out; /* by the first stage of its revocation */
     bool is_at_replica;  /* a change must not interfere with replication */
+    /* For end_sessions(): the doubts that an earlier call returned, to look only at those sessions; or NULL. */
+    const json_t *doubts;
+    int64_t doubted_s; /* how long they have been in doubt */
 };
 
 /* In ascending order of access. SQL_USER_EXISTS: it is not known to be locked. */
@@ -150,9 +157,13 @@ struct sql_driver {
                         struct err *err);
     /*
      * Waits until they are gone, or else returns ERR_UNAVAILABLE. Also for a user that was dropped since find_user().
-     * ERR_EXISTS: it has done what it can, and the error is a warning.
+     * ERR_EXISTS: it has done what it can, and the error is a warning. The IDs of sessions that may be the user's, and
+     * go on, are added to the set ret_doubts.
      */
-    int (*end_sessions)(struct sql_connection *connection, const struct sql_user *user, struct err *err);
+    int (*end_sessions)(struct sql_connection *connection, const struct sql_user *user, json_t *ret_doubts,
+                        struct err *err);
+    /* Whether other servers of its cluster take writes too. False if it cannot tell. NULL: there are no such clusters. */
+    bool (*has_peers)(struct sql_connection *connection);
     /* Refuses its logins. ERR_NOTFOUND: no such user. ERR_UNAVAILABLE: no account can be changed now. */
     int (*lock_user)(struct sql_connection *connection, const struct sql_user *user, struct err *err);
     /* After lock_user(). ERR_NOTFOUND: no such user. ERR_EXISTS: it stays for the sake of its objects or grants. */
@@ -165,6 +176,9 @@ extern const struct sql_driver sql_postgresql, sql_mysql, sql_mysql_legacy;
 
 /* By the name that clients know: "postgresql-database-plugin". NULL: there is none. */
 const struct sql_driver *sql_driver_find(const char *plugin_name);
+
+/* Appends a set of session IDs, with commas between them. */
+void sql_put_session_ids(struct buf *buf, const json_t *ids);
 
 /* ---- tls.c ---- */
 

@@ -302,15 +302,15 @@ static int run_steps_unless_applied(struct request *req, struct static_change *c
 }
 
 /*
- * Trial logins resume when the role is written, or when the database confirms that the user name matches only one
- * account.
+ * Trial logins resume when the role is written, or when the user name can reach only one account. That is always so in
+ * a database whose accounts have no hosts.
  */
 static bool still_skips_trials(const struct static_change *change)
 {
     const struct sql_driver *sql = change->database.sql;
-    return json_flag(change->role, "skips_trials", false) &&
-           (sql == NULL || sql->has_one_account == NULL ||
-            !sql->has_one_account(change->database.connection, username_of(change)));
+    if (!json_flag(change->role, "skips_trials", false))
+        return false;
+    return sql == NULL || (sql->has_hosts && !sql->has_one_account(change->database.connection, username_of(change)));
 }
 
 /* Connects before staging, so that an unreachable database leaves no unfinished rotation. */

@@ -10,12 +10,15 @@
  *   "read_only"              whether the server was read-only by default when it created the user. If missing, this
  *                            is assumed for a role whose creation statements override read-only mode
  *   "accounts"               see accounts_find(); missing with a plugin, and in leases of older versions
+ *   "has_peers"              true if its sessions are to be ended, but other servers of the cluster took writes too
+ *   "doubts", …              see doubts.c
  *   "ttl"                    the TTL that the request asked for, or 0
  *   "expires", "longest"     see expiration.c
  */
 #include <string.h>
 
 #include "base/json.h"
+#include "core/engine/lease.h"
 #include "core/engine/request.h"
 #include "core/engine/revoke.h"
 #include "secrets/database/database_private.h"
@@ -84,31 +87,31 @@ static int report_failure(struct database *database, const json_t *data, int rc,
     return fail(req, ERR_UPSTREAM, "the %s", why);
 }
 
-static struct revoke_result end_at(struct database *database, const json_t *data, bool is_cleanup)
+static struct revoke_result end_at(struct database *database, const struct ended_lease *lease, bool is_cleanup)
 {
     const struct database_driver *driver = database->driver;
     struct leased_user user;
     struct err err = {0};
     bool needs_drop = false;
-    int rc = describe_user(database, data, &user);
+    int rc = describe_user(database, lease->data, &user);
     if (rc != OK)
         return revoke_result_of(rc);
     rc = is_cleanup || driver->lock_out == NULL ? driver->drop_user(database, &user, &err)
                                                 : driver->lock_out(database, &user, &needs_drop, &err);
     if (rc != OK)
-        return revoke_result_of(report_failure(database, data, rc, &err));
-    return (struct revoke_result){.outcome = needs_drop ? REVOKE_NEEDS_CLEANUP : REVOKE_GONE, .access = ACCESS_ENDED};
+        return revoke_result_of(report_failure(database, lease->data, rc, &err));
+    if (!is_cleanup && !user.keeps_sessions && builtin_has_peers(database))
+        lease_warn(database->req, 0, "%s", DATABASE_PEERS_WARNING);
+    if (needs_drop) /* the drop looks at the sessions again */
+        return (struct revoke_result){.outcome = REVOKE_NEEDS_CLEANUP, .access = ACCESS_ENDED};
+    return doubts_keep_lease(database->req, lease, database->doubts);
 }
 
-static struct revoke_result end_user(struct request *req, const json_t *data, bool is_cleanup)
+static struct revoke_result end_user(struct request *req, const struct ended_lease *lease, bool is_cleanup)
 {
-    struct database database = {0};
-    const char *name = json_str(data, "db_name", "");
-    json_t *config;
-    int rc = database_config_get_former(req, name, &config);
-    if (rc == OK)
-        rc = database_open(req, name, config, SQL_STANDBY, &database);
-    struct revoke_result result = rc == OK ? end_at(&database, data, is_cleanup) : revoke_result_of(rc);
+    struct database database;
+    int rc = database_open_to_revoke(req, lease->data, &database);
+    struct revoke_result result = rc == OK ? end_at(&database, lease, is_cleanup) : revoke_result_of(rc);
     database_close(&database);
     return result;
 }
@@ -116,15 +119,17 @@ static struct revoke_result end_user(struct request *req, const json_t *data, bo
 struct revoke_result database_revoke(struct request *req, const struct ended_lease *lease)
 {
     const json_t *data = lease->data;
+    if (doubts_are_open(lease))
+        return doubts_recheck(req, lease);
     if (json_str(data, "username", "")[0] != '\0' || json_str(data, "request", "")[0] == '\0')
-        return end_user(req, data, false);
+        return end_user(req, lease, false);
     return revoke_result_of(
         database_report_unleased(req, data, "The plugin chooses the name, and that was never stored"));
 }
 
 struct revoke_result database_clean_up(struct request *req, const struct ended_lease *lease)
 {
-    return end_user(req, lease->data, true);
+    return end_user(req, lease, true);
 }
 
 /* ---- Renewing, with the current role ---- */

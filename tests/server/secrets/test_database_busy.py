@@ -3,40 +3,19 @@
 import concurrent.futures
 import contextlib
 import pathlib
-import subprocess
 import threading
 import time
 from collections.abc import Iterator
 
 import pytest
 
+from lib.busy_database import SHOP, WORKER, Server, Workers
 from lib.client import Client
 from lib.databases import KINDS, PASSWORD, Database
-from lib.hosted_database import MY_USER, PG_USER, Mount
+from lib.hosted_database import PG_USER, Mount, Relay
 from lib.process import wait_for
 
 pytestmark = pytest.mark.coffer_only
-WORKER = MY_USER + "; GRANT SELECT, INSERT, EXECUTE, CREATE ROUTINE ON shop.* TO '{{name}}'@'%'"
-SHOP = f"""GRANT INSERT, EXECUTE, CREATE ROUTINE ON shop.* TO coffer WITH GRANT OPTION;
-    CREATE USER app IDENTIFIED BY '{PASSWORD}', owner@'127.0.0.1'; GRANT ALL ON shop.* TO app, owner@'127.0.0.1';
-    CREATE PROCEDURE shop.work(seconds double) SELECT SLEEP(seconds);
-    CREATE DEFINER = owner@'127.0.0.1' FUNCTION shop.pause(seconds double) RETURNS int NO SQL RETURN SLEEP(seconds);
-    CREATE TABLE shop.log (seconds double);
-    CREATE TRIGGER shop.slow BEFORE INSERT ON shop.log FOR EACH ROW SET @slept = SLEEP(NEW.seconds)"""
-
-
-class Server(KINDS[1]):
-    """A MySQL or MariaDB server. By default, performance_schema is on in MySQL and off in MariaDB."""
-
-    def __init__(self, is_default: bool) -> None:
-        self.names_logins = is_default == (self.kind == "mysql")
-        super().__init__()
-
-    def server(self) -> list[str]:
-        return [*super().server(), f"--performance-schema={int(self.names_logins)}"]
-
-    def count(self, condition: str) -> int:
-        return int(self.do(f"SELECT count(*) FROM information_schema.processlist WHERE {condition}")[0])
 
 
 @pytest.fixture(scope="module", params=[True, pytest.param(False, marks=pytest.mark.exhaustive)], ids=["default", "schema-toggled"])
@@ -59,37 +38,6 @@ def stack() -> Iterator[contextlib.ExitStack]:
 
 
 # ---- Stored code ----
-
-class Workers:
-    """Clients that repeat a statement without a pause, until their session ends."""
-
-    def __init__(self, stack: contextlib.ExitStack, folder: pathlib.Path, database: Server, login: tuple[str, str], statement: str, count: int) -> None:
-        script = folder / f"{login[0]}.sql"
-        script.write_text("SELECT CONNECTION_ID();\n" + f"{statement};\n" * 20000)
-        self.database, self.outputs = database, [folder / f"{login[0]}.{number}" for number in range(count)]
-        words = [*database.client(*login), "-B", "-n", "--skip-reconnect", "shop"]
-        for output in self.outputs:
-            client = stack.enter_context(subprocess.Popen(words, stdin=stack.enter_context(script.open()), stdout=stack.enter_context(output.open("w"))))
-            stack.callback(client.kill)
-        wait_for("all have logged in", lambda: all(output.read_text() for output in self.outputs))
-        self.ids = [output.read_text().split()[0] for output in self.outputs]
-        stack.callback(self.end)
-
-    def connected(self) -> int:
-        return self.database.count(f"id IN ({', '.join(self.ids)})")
-
-    def end(self) -> None:
-        for session in self.ids:
-            self.database.ask("admin", PASSWORD, f"KILL {session}")
-
-    def wait_until_inside(self) -> None:
-        wait_for("all are inside their statement", lambda: self.database.count(f"id IN ({', '.join(self.ids)}) AND state = 'User sleep'") == len(self.ids))
-
-    def assert_all_work(self) -> None:
-        sizes = {output: output.stat().st_size for output in self.outputs}
-        wait_for("each has run another statement", lambda: all(output.stat().st_size > size for output, size in sizes.items()))
-        assert self.connected() == len(self.ids)
-
 
 @pytest.mark.parametrize("statement", ["CALL work(0.05)", pytest.param("SELECT pause(0.05)", marks=pytest.mark.exhaustive),
                                        pytest.param("INSERT INTO log VALUES (0.05); SELECT 1", marks=pytest.mark.exhaustive)],
@@ -168,6 +116,20 @@ def test_a_revocation_during_a_backup_ends_sessions_and_is_finished_afterwards(m
         assert session.ask("SELECT 8") is None
     mount.revoke(lease)
     assert name not in mysql.users()
+
+
+def test_once_a_lock_has_timed_out_the_next_revocations_wait_only_a_second(mount: Mount, mysql: Server) -> None:
+    sent = []
+    with Relay(mysql, lambda data: sent.append(data) or data) as relay, mysql.session("admin", PASSWORD) as backup:
+        mount.connect(mysql, "coffer", connection_url=relay.url + "?lock_wait_timeout=2", max_open_connections=1).role(WORKER)
+        leases = [mount.user()[2] for _ in range(2)]
+        assert backup.ask("FLUSH TABLES WITH READ LOCK; SELECT 7") == "7"
+        for lease in leases:
+            mount.client.write("sys/leases/revoke", lease_id=lease, sync=True).refused(400, "during a backup")
+        steps = [step for data in sent.copy() for step in (b"ACCOUNT LOCK", b"SESSION lock_wait_timeout = 1") if data.endswith(step)]
+        assert steps[:3] == [b"ACCOUNT LOCK", b"SESSION lock_wait_timeout = 1", b"ACCOUNT LOCK"]
+        assert backup.ask("UNLOCK TABLES; SELECT 7") == "7"
+        assert "Warning" not in mount.revoke(leases[0]) + mount.revoke(leases[1])
 
 
 @contextlib.contextmanager

@@ -259,7 +259,7 @@ const struct upgrade_rule upgrade_database_rules[] = {
      .from = UP_TO_30CEBE31,
      .change = "In MySQL and MariaDB, a revoked user's session survived inside a procedure, function or trigger, and "
                "other users' sessions were ended inside the revoked user's. Without `performance_schema`, a revocation "
-               "now watches busy sessions for up to 3 s, and warns of those that it cannot identify.",
+               "now warns of busy sessions that it cannot identify.",
      .advice =
          "End the sessions of dropped users that are still in the process list. If applications use stored code, turn "
          "`performance_schema` on; in MariaDB, also grant Coffer's login `SELECT` on `performance_schema.threads`.",
@@ -267,6 +267,22 @@ const struct upgrade_rule upgrade_database_rules[] = {
      .mount = "database",
      .path = "config/",
      .affects = detect_mysql},
+    {.id = "database-doubts",
+     .from = UP_TO_0C1B5559,
+     .change = "In MySQL and MariaDB without `performance_schema`, a revoked user's session survived inside a long "
+               "routine. While a busy session cannot be identified, the revoked lease now stays for up to an hour, "
+               "with a TTL of 0, and Coffer ends the session if it turns out to be that user's. On Galera and "
+               "multi-primary Group Replication, sessions at the other nodes survive as before, but now with a warning.",
+     .advice = "End the sessions of dropped users that are still in the process list of any node.",
+     .page = "using/secrets/database.md#replicas-and-poolers",
+     .mount = "database",
+     .path = "config/",
+     .affects = detect_mysql},
+    {.id = "run-outliving-leases",
+     .from = FROM_0C1B5559,
+     .change = "When `coffer run` has logged in by itself, it now also revokes the leases of roles with "
+               "`outlives_token` when the program ends. They stayed until their TTL ended.",
+     .page = "using/leases.md#leases-that-outlive-their-token"},
     {.id = "database-timeouts",
      .from = UP_TO_30CEBE31,
      .change = "A statement that has timed out counts against `max_open_connections` while the database still runs it; "

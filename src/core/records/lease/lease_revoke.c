@@ -31,6 +31,7 @@ static int call_revoke(struct request *req, const struct attempt *attempt, void 
     const struct engine *engine = req->mount->engine;
     struct revoke_result *result = ret_result;
     (void)failpoint("revoke.before");
+    json_decref(result->data); /* of a call that ended in a conflict */
     *result = engine->revoke != NULL ? engine->revoke(req, &lease) : revoke_result_of(OK);
     return result->rc;
 }
@@ -41,6 +42,7 @@ static int call_clean_up(struct request *req, const struct attempt *attempt, voi
     const struct engine *engine = req->mount->engine;
     struct revoke_result *result = ret_result;
     request_caller(req)->priority = TARGET_CLEANUP;
+    json_decref(result->data);
     *result = engine->clean_up != NULL ? engine->clean_up(req, &lease) : revoke_result_of(OK);
     return result->rc;
 }
@@ -57,6 +59,7 @@ static struct lease_change run_stage(struct attempt *attempt, attempt_call *stag
     assert(rc != OK || result.outcome != REVOKE_FAILED);
     return (struct lease_change){.trigger = rc == OK ? triggers[result.outcome] : on_failure,
                                  .at_s = result.again_s,
+                                 .data = result.data,
                                  .error = &attempt->error,
                                  .access = result.access};
 }
@@ -88,5 +91,7 @@ int attempt_revocation(struct attempt *attempt, struct err *err)
     struct lease_change change = run_stages(attempt);
     if (change.trigger != ON_NEEDS_CLEANUP && change.trigger != ON_CLEANUP_FAILED)
         (void)failpoint("revoke.before_remove");
-    return attempt_finish(attempt, settle_revocation, &change, err);
+    int rc = attempt_finish(attempt, settle_revocation, &change, err);
+    json_decref(change.data);
+    return rc;
 }

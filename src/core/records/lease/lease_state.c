@@ -97,6 +97,10 @@ static int call_when_asked(struct request *req, struct lease *lease, const struc
     int rc = lease_forget_failing(req, lease);
     lease->attempts = 0;
     lease->error = "";
+    if (change->data != NULL) {
+        json_object_set(lease->record, "data", change->data);
+        lease->data = change->data;
+    }
     return rc == OK ? schedule_call(req, lease, change->at_s) : rc;
 }
 
@@ -141,7 +145,7 @@ static const struct transition {
     {FROM_PENDING, ON_ENDED,          NULL,            LEASE_REVOKING,    end_pending},
     {FROM_ACTIVE,  ON_ENDED,          NULL,            LEASE_REVOKING,    end_active},
     {FROM_REVOKE,  ON_FAILED,         NULL,            LEASE_REVOKING,    retry_with_backoff},
-    {FROM_REVOKE,  ON_AGAIN,          NULL,            LEASE_VERIFYING,   call_when_asked},
+    {FROM_ENDED,   ON_AGAIN,          NULL,            LEASE_VERIFYING,   call_when_asked},
     {FROM_ENDED,   ON_NEEDS_CLEANUP,  NULL,            LEASE_CLEANING_UP, await_cleanup},
     {FROM_ENDED,   ON_CLEANUP_FAILED, NULL,            LEASE_CLEANING_UP, retry_with_backoff},
     {FROM_ENDED,   ON_NOT_FOUND,      may_appear_late, LEASE_VERIFYING,   recheck_later},

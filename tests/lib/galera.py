@@ -1,0 +1,77 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Clusters in which every server takes writes: MariaDB with Galera, and MySQL with multi-primary Group Replication."""
+import itertools
+import select
+import socket
+import subprocess
+import uuid
+
+from . import settings
+from .databases import Database, MariaDB, MySQL
+from .process import wait_for
+from .wire import Listener
+
+
+class GaleraNode(MariaDB):
+    """A later node starts with a copy of the first one's files, and so needs no state transfer."""
+
+    def __init__(self, seed: "GaleraNode | None" = None) -> None:
+        self.seed, self.group_port, self.ist_port = seed, settings.free_port(), settings.free_port()
+        super().__init__()
+
+    def make(self) -> None:
+        if self.seed is None:
+            super().make()
+            return
+        self.seed.process.stop()
+        subprocess.run(["cp", "-a", self.seed.folder / "data", self.folder], check=True)
+        self.seed.start()
+
+    def server(self) -> list[str]:
+        others = f"127.0.0.1:{self.seed.group_port}" if self.seed else ""
+        words = [word for word in super().server() if self.seed is None or not word.startswith("--init-file")]
+        if self.seed is None and self.process is None:
+            return words  # creates the administrator, which an init file cannot do in a cluster
+        return [*words, "--wsrep-on", "--wsrep-provider=/usr/lib/galera/libgalera_smm.so", "--binlog-format=ROW",
+                f"--wsrep-cluster-address=gcomm://{others}", f"--wsrep-node-address=127.0.0.1:{self.group_port}",
+                f"--wsrep-sst-receive-address=127.0.0.1:{settings.free_port()}",
+                (f"--wsrep-provider-options=gmcast.listen_addr=tcp://127.0.0.1:{self.group_port};"
+                 f"ist.recv_addr=127.0.0.1:{self.ist_port};gcache.size=4M;pc.announce_timeout=PT0.1S")]
+
+    def become_cluster(self) -> None:
+        """Restarts the first node as a cluster of one."""
+        self.process.stop()
+        self.start()
+
+    def wait_for_size(self, size: int) -> None:
+        query = "SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_cluster_size', 'wsrep_ready')"
+        wait_for("the cluster is complete", lambda: self.do(query)[1::2] == [str(size), "ON"], timeout=60)
+
+
+class GroupMember(MySQL):
+    """The only member of a group."""
+
+    def __init__(self, is_single_primary: bool) -> None:
+        self.options = ["--log-bin=binlog", "--gtid-mode=ON", "--enforce-gtid-consistency", "--plugin-load-add=group_replication.so",
+                        f"--group-replication-group-name={uuid.uuid4()}", "--group-replication-start-on-boot=OFF",
+                        f"--group-replication-local-address=127.0.0.1:{settings.free_port()}", "--group-replication-bootstrap-group=ON",
+                        "--report-host=127.0.0.1",
+                        f"--group-replication-single-primary-mode={int(is_single_primary)}"]
+        super().__init__()
+
+    def server(self) -> list[str]:
+        return [*(word for word in super().server() if word not in ("--skip-log-bin", "--tls-version=")), *self.options]
+
+
+class RoundRobin(Listener):
+    """A balancer that passes each connection to the next server."""
+
+    def __init__(self, *servers: Database) -> None:
+        self.ports = itertools.cycle([server.port for server in servers])
+        super().__init__()
+        self.url = servers[0].url.replace(str(servers[0].port), str(self.port))
+
+    def handle(self, connection: socket.socket) -> None:
+        with socket.create_connection(("127.0.0.1", next(self.ports))) as server:
+            while data := (source := select.select([connection, server], [], [])[0][0]).recv(1 << 20):
+                (server if source is connection else connection).sendall(data)
