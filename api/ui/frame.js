@@ -65,7 +65,7 @@ async function logOut() {
 
 const revocation = () => button("Revoke token", () => write("auth/token/revoke-self").then(leave), {kind: "danger", image: "warning", needs: "update auth/token/revoke-self",
   asks: [`Revoke the token of ${me.display_name}?`, {verb: "Revoke", typed: me.policies.includes("root") ? "root" : undefined,
-    about: "It stops working everywhere, and so do all tokens and credentials that were created with it. This cannot be undone."}]});
+    about: "It stops working everywhere, and so do all tokens and credentials that were created with it, except those of roles with outlives_token. This cannot be undone."}]});
 
 /**
  * Renders the namespace picker, with the parents up to the token's own namespace, and the children. Returns null if namespaces

@@ -81,7 +81,9 @@ async function revokeEach(leases) {
   again();
 }
 
-const consequence = prefix => (isLogin(prefix) ? "Tokens and credentials that were created with them stop working, too." : REVOKING);
+const LOGIN_CONSEQUENCE = "Tokens and credentials that were created with them stop working, too, except credentials that are marked "
+  + "\"outlives its login\". To end those as well, revoke their holder under People.";
+const consequence = prefix => (isLogin(prefix) ? LOGIN_CONSEQUENCE : REVOKING);
 
 /**
  * All credentials of a role are revoked by prefix in one request. Logins are revoked one by one, because several roles share a
@@ -130,7 +132,7 @@ function leaseRow(lease, title) {
   const actions = h("div", {className: "actions"}, renewable && button("Renew", renew, {kind: "quiet", needs: "update sys/leases/renew"}),
     button("Revoke", end, {kind: "quiet danger", needs: "update sys/leases/revoke",
       asks: [`${title}: revoke the lease ${short}${holder && ` of ${holder}`}?`, {about: consequence(id), verb: "Revoke"}]}));
-  return [h("code", null, short), entity ? h("a", {href: link("people", `entity/${entity}`)}, holder) : holder, issued && when(issued), time, actions];
+  return [[h("code", null, short), lease.outlives_token && [" ", badge("outlives its login")]], entity ? h("a", {href: link("people", `entity/${entity}`)}, holder) : holder, issued && when(issued), time, actions];
 }
 
 const leasesView = title => (leases, typed) => [

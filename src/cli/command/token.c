@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "cli/client/api.h"
 #include "cli/options.h"
@@ -118,6 +119,8 @@ static int token_revoke(struct cli *cli)
     output_warnings(secret);
     if (option_flag(cli, "accessor") && json_array_size(json_list_at(secret, "warnings")) > 0)
         fputs("Hint: An accessor needs its token's -namespace, and cannot be a hash from the audit log.\n", stderr);
+    if (isatty(STDERR_FILENO) && !option_flag(cli, "self"))
+        fputs("Hint: Leases of roles with outlives_token go on. \"coffer entity revoke\" ends those too.\n", stderr);
     return cli_success(cli, "Success! Revoked token (if it existed)");
 }
 
@@ -213,7 +216,8 @@ const struct command token_commands[] = {
      "$ coffer token renew -increment=30m\n",
      renew_options, 0, 1, COMMAND_FIELD},
     {"token revoke", token_revoke, "Revoke a token and its children", "[TOKEN | ACCESSOR]",
-     "Revokes a token, its child tokens and their leases, except those of roles with outlives_token.\n\n"
+     "Revokes a token, its child tokens and their leases, except those of roles with outlives_token. To end those "
+     "too, use \"coffer entity revoke\".\n\n"
      "$ coffer token revoke -accessor wO0KYlEeO785xUTOrv4QhMnq\n",
      revoke_options, 0, 1, 0},
     {"token capabilities", token_capabilities, "Show a token's capabilities on a path", "[TOKEN | ACCESSOR] PATH",

@@ -185,6 +185,22 @@ static void add_whole_secret(struct environment *environment, const struct secre
     }
 }
 
+/* Two database secrets set the same variables, so one's password could be sent to the other's server. */
+static void add_whole_secrets(struct environment *environment, const json_t *sources, const struct secrets *secrets)
+{
+    const struct secret *database = NULL;
+    for (size_t i = 0; i < json_array_size(sources); i++) {
+        const struct secret *secret = secrets_find(secrets, cli_text(json_array_get(sources, i)));
+        bool is_database = strcmp(secret->engine, "database") == 0;
+        if (is_database && database != NULL && database != secret)
+            cli_mistake("coffer run: %s overwrites the user and password of %s, whose other variables stay. Pass one of "
+                        "them with -env, such as -env=OTHER_URL=coffer://%s#url",
+                        secret->source, database->source, secret->source);
+        database = is_database ? secret : database;
+        add_whole_secret(environment, secret);
+    }
+}
+
 /* ---- References ---- */
 
 static int refuse_field(const struct secret *secret, const char *field, struct err *err)
@@ -297,8 +313,7 @@ int environment_build(struct cli *cli, const struct manifest *manifest, const st
     struct environment environment = {environment_inherited(cli), cli_keep(cli, json_object())};
     if (option_flag(cli, "pass-token"))
         pass_token(cli, &environment);
-    for (size_t i = 0; i < json_array_size(manifest->whole); i++)
-        add_whole_secret(&environment, secrets_find(secrets, cli_text(json_array_get(manifest->whole, i))));
+    add_whole_secrets(&environment, manifest->whole, secrets);
     for (const struct variable *variable = manifest->variables; variable != NULL; variable = variable->next) {
         if (variable->file_name != NULL)
             environment_set(&environment, variable->name, cli_printf(cli, "%s/%s", files_dir, variable->file_name));

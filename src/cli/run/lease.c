@@ -207,3 +207,14 @@ bool lease_revoke(struct cli *cli, struct failover *failover, struct lease *leas
     lease->is_renewable = false;
     return rc == OK;
 }
+
+/* Without the right to look the lease up, it tries without a warning: the logout most likely ends the lease anyway. */
+void lease_revoke_if_outliving(struct cli *cli, struct failover *failover, struct lease *lease)
+{
+    json_t *reply = NULL;
+    int rc = write_with_timeout(cli, lease, "sys/leases/lookup", json_pack("{s:s}", "lease_id", lease->id), &reply);
+    if (rc == OK ? json_flag(json_map_at(reply, "data"), "outlives_token", false) : failover_may_help(cli))
+        lease_revoke(cli, failover, lease);
+    else if (rc != OK && cli->status == 403)
+        (void)request_revocation(cli, lease);
+}

@@ -48,5 +48,7 @@ bool lease_token_is_invalid(struct cli *cli);
 
 /* Revokes the lease, retrying during a failover. Returns whether that succeeded. Warns if the lease stays valid. */
 bool lease_revoke(struct cli *cli, struct failover *failover, struct lease *lease);
+/* Call it before a logout: revokes the lease unless it is known to end with its token. */
+void lease_revoke_if_outliving(struct cli *cli, struct failover *failover, struct lease *lease);
 
 #endif

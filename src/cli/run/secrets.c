@@ -281,6 +281,14 @@ void secrets_revoke(struct cli *cli, struct failover *failover, struct secrets *
         revoke_secret(cli, failover, secret);
 }
 
+void secrets_revoke_outliving(struct cli *cli, struct failover *failover, struct secrets *secrets)
+{
+    for (struct secret *secret = secrets->first; secret != NULL; secret = secret->next) {
+        if (secret->lease.id != NULL && secret->lease.ttl_s != 0)
+            lease_revoke_if_outliving(cli, failover, &secret->lease);
+    }
+}
+
 void secrets_drop_newest(struct cli *cli, struct failover *failover, struct secrets *secrets)
 {
     struct secret *secret = secrets->first;

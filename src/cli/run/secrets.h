@@ -43,6 +43,8 @@ void secrets_drop_newest(struct cli *cli, struct failover *failover, struct secr
 bool secrets_have_lease(const struct secrets *secrets);
 bool secrets_have_certificate(const struct secrets *secrets);
 void secrets_revoke(struct cli *cli, struct failover *failover, struct secrets *secrets);
+/* Revokes only the leases that a logout would not end. */
+void secrets_revoke_outliving(struct cli *cli, struct failover *failover, struct secrets *secrets);
 /* Wipes all secrets and leaves the set empty. */
 void secrets_close(struct secrets *secrets);
 

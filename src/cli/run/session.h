@@ -30,7 +30,7 @@ void session_keep_alive(struct cli *cli, struct session *session);
 int session_replace_token(struct cli *cli, struct session *session) MUST_CHECK;
 /* Lets the next login retry a credential that the server has rejected. */
 void session_forget_refusal(struct session *session);
-/* Revokes the token if it came from the session's own login, which also revokes its leases. Returns whether it did. */
+/* Revokes the token if it came from the session's own login. Returns whether it did. */
 bool session_log_out(struct cli *cli, struct session *session);
 void session_close(struct session *session);
 

@@ -347,6 +347,8 @@ static void finish_run(struct run *run)
     json_decref(run->given.files);
     files_remove(&run->files);
     discard_secrets(run, &run->retired);
+    if (run->session.is_revocable)
+        secrets_revoke_outliving(run->cli, &run->session.failover, &run->current);
     if (!session_log_out(run->cli, &run->session))
         secrets_revoke(run->cli, &run->session.failover, &run->current);
     secrets_close(&run->current);

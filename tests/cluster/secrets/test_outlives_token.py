@@ -2,6 +2,7 @@
 """outlives_token: a credential belongs to the caller's entity, and not to the token that has requested it."""
 import contextlib
 import json
+import pathlib
 import subprocess
 from collections.abc import Callable, Iterator
 from typing import Any
@@ -14,6 +15,8 @@ from lib.databases import PostgreSQL
 from lib.moto import Moto
 from lib.process import wait_for
 from lib.production import NAMESPACE, Production
+from lib.running import Run, client_env
+from lib.terminal import Terminal
 
 pytestmark = pytest.mark.coffer_only
 IAM_USER = {"credential_type": "iam_user", "policy_document": json.dumps(aws_secrets.EC2_ONLY)}
@@ -197,3 +200,32 @@ def test_lookups_and_the_report_on_a_leaked_token_name_it(db: Scene) -> None:
     assert [(row["type"], row["id"], row["outlives_token"]) for row in rows] == [("lease", free.lease_id, True)]
     report = db.cli("audit", "search", *search).stdout
     assert "coffer entity revoke" in report and free.lease_id in report and bound.lease_id not in report
+
+
+# ---- The command line ----
+
+def test_coffer_run_ends_it_although_it_has_logged_in_by_itself_and_may_only_renew_leases(db: Scene, tmp_path: pathlib.Path) -> None:
+    db.log_in()
+    (tmp_path / "password").write_text("secret")
+    env = client_env(db.production.cluster.leader(), tmp_path, None) | {"VAULT_NAMESPACE": NAMESPACE}
+    with Run(env, "-method=userpass", f"-login=mount={db.path}", "-login=username=ann", "-login=password=@password",
+             f"-secret={db.path}/creds/free") as run:
+        run.ask("echo $PGUSER")
+        [lease] = db.admin.list(f"sys/leases/lookup/{db.path}/creds/free").ok(200).data["keys"]
+        assert run.finish() == 0 and run.errors() == ""
+    wait_for("its lease is gone", lambda: db.admin.write("sys/leases/lookup", lease_id=f"{db.path}/creds/free/{lease}").status == 400)
+
+
+def test_coffer_run_warns_if_two_database_secrets_set_the_same_variables(db: Scene, tmp_path: pathlib.Path) -> None:
+    env = client_env(db.production.cluster.leader(), tmp_path, db.log_in()[1]["client_token"]) | {"VAULT_NAMESPACE": NAMESPACE}
+    for second, warns in (f"-secret={db.path}/creds/bound", True), (f"-env=OTHER=coffer://{db.path}/creds/bound#username", False):
+        with Run(env, f"-secret={db.path}/creds/free", second) as run:
+            assert run.finish() == 0 and ("overwrites the user and password" in run.errors()) == warns
+
+
+def test_finding_and_revoking_a_token_name_the_exception(db: Scene) -> None:
+    token, cluster = db.log_in()[1]["client_token"], db.production.cluster
+    assert "outlives_token" in db.cli("lease", "find", token).stdout
+    with Terminal(cluster.leader(), "token", "revoke", token, token=cluster.root_token, env={"VAULT_NAMESPACE": NAMESPACE}) as terminal:
+        assert "outlives_token" in terminal.finish()[1]
+    assert db.cli("token", "revoke", token).stderr == ""
