@@ -186,3 +186,43 @@ class Sessions(Aws):
         return {"role": session.role.name, "in_aws": Seconds(session.expires - int(time.time())),
                 "lease": Seconds(issued["lease_duration"]),
                 "renewed": lifetimes.renew_lease(self, issued["lease_id"], [{"after": 0}])}
+
+
+class Logouts(Aws):
+    """After its token was revoked, a key works exactly if its role has outlives_token, or it is of a session that is not to be revoked."""
+
+    routes: ClassVar = {"role": ROLE}
+    cases = 40
+
+    @classmethod
+    def generate(cls, dice: Dice) -> Case:
+        if dice.flag():
+            return {"is_session": False, "role": dice.fields(0.7, max_ttl=3600, outlives_token=dice.chance(0.7))}
+        return {"is_session": True,
+                "role": dice.fields(0.7, max_sts_ttl=3600, outlives_token=dice.chance(0.4), revoke_sessions=dice.chance(0.8))}
+
+    @classmethod
+    def model(cls, is_session: bool, role: Body) -> Grant:
+        outlives = lifetimes.outlives_token(role, "max_sts_ttl" if is_session else "max_ttl")
+        return {"works": outlives or (is_session and not role.get("revoke_sessions"))}
+
+    def set_up(self) -> None:
+        super().set_up()
+        self.iam.allowed |= {"PutRolePolicy", "DeleteRolePolicy"}
+        self.log_in = lifetimes.new_person(self)
+
+    def is_settled(self, lease_id: str) -> bool:
+        leases = self.root.list(f"sys/leases/lookup/{lease_id.rpartition('/')[0]}/", detailed="true", state="revoking,failing")
+        return leases.status == 404 or all(lease["locked_out"] for lease in leases.data["leases"])
+
+    def run(self, is_session: bool, role: Body) -> Grant:
+        kind = ({"credential_type": "assumed_role", "role_arns": self.iam.roles.add(self.new_name(), ALLOW_EC2).arn} if is_session else
+                {"credential_type": "iam_user", "policy_document": ALLOW_EC2})
+        person = self.log_in()
+        issued = self.issue({}, role | kind, {}, person)
+        if not lifetimes.survives_logout(self, person, issued["lease_id"]):
+            wait_for("the revocation is done", lambda: self.is_settled(issued["lease_id"]), every=0.002)
+        key = issued["data"]["access_key"]
+        with self.iam.lock:
+            session = self.iam.roles.sessions.get(key)
+        return {"works": session.may("ec2:DescribeInstances") if is_session else key in self.iam.live_keys()}

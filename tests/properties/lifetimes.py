@@ -4,6 +4,10 @@ import dataclasses
 import math
 from collections.abc import Callable
 
+from lib.client import Client
+from lib.process import wait_for
+from lib.tenants import ADMIN
+
 from .framework import Body, Dice, Grant, Property, Seconds, require, unless_refused
 
 SYSTEM_TTL = 768 * 3600
@@ -103,3 +107,30 @@ def renew_token(subject: Property, token: str, renewals: list[Body]) -> list[Gra
 def renew_lease(subject: Property, lease_id: str, renewals: list[Body]) -> list[Grant]:
     return renew(subject, renewals,
                  lambda body: subject.write("sys/leases/renew", body | {"lease_id": lease_id}).json["lease_duration"])
+
+
+def outlives_token(role: Body, most: str) -> bool:
+    """Whether a lease of the role stays when its token is revoked."""
+    require(not role.get("outlives_token") or role.get(most), f"outlives_token needs {most}")
+    return bool(role.get("outlives_token"))
+
+
+def new_person(subject: Property) -> Callable[[], Client]:
+    """Returns a function that logs in somebody who has an entity, and may do everything."""
+    path = subject.enable("auth/approle")
+    subject.root.write("sys/policies/acl/admin", policy=ADMIN).ok()
+    subject.root.write(f"{path}/role/person", role_id="person", bind_secret_id=False, token_bound_cidrs="127.0.0.0/8",
+                       token_policies="admin").ok()
+    return lambda: subject.node.client(subject.root.write(f"{path}/login", role_id="person").ok(200).auth["client_token"])
+
+
+def survives_logout(subject: Property, person: Client, lease_id: str) -> bool:
+    """Revokes the person's token. The leases of a token end a moment after it, so this waits for one that is not marked to stay."""
+    def is_active(lease: str) -> bool:
+        answer = subject.root.write("sys/leases/lookup", lease_id=lease)
+        return answer.status == 200 and answer.data["ttl"] > 0
+    outlives = "outlives_token" in subject.root.write("sys/leases/lookup", lease_id=lease_id).ok(200).data
+    person.write("auth/token/revoke-self").ok(204)
+    if not outlives:
+        wait_for("the lease has ended with its token", lambda: not is_active(lease_id), every=0.002)
+    return is_active(lease_id)

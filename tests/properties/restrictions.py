@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Finds the restricting fields in the route tables, and what tests each: a property, or a test named in restrictions.toml."""
+"""Finds the fields in the route tables that may restrict something, and what tests each: a property, or a test named in restrictions.toml.
+
+Any field of a role or configuration may, unless plain_fields.toml lists it. Elsewhere, its name decides.
+"""
 import ast
 import collections
 import contextlib
@@ -19,6 +22,7 @@ from .subjects import PROPERTIES
 RESTRICTING = re.compile(r"(^|_)(allow|allowed|disallowed|deny|denied|permitted|excluded?|bound|bind|cidrs?|force|enforce"
                          r"|required?|max|min|num_uses|only|disabled|exportable)(_|$)")
 TABLE = Path(__file__).with_name("restrictions.toml")
+PLAIN = Path(__file__).with_name("plain_fields.toml")
 
 
 class Field(NamedTuple):
@@ -42,7 +46,12 @@ def descriptions(document: dict[str, Any], operation: dict[str, Any]) -> dict[st
     return {name: field.get("description", "") for name, field in fields.items()}
 
 
-def restricting_fields(root: Client) -> list[list[Field]]:
+def is_stored(item: dict[str, Any]) -> bool:
+    """Whether a route is that of a role or configuration: what is written there can be read back."""
+    return "get" in item and "post" in item
+
+
+def candidate_fields(root: Client) -> list[list[Field]]:
     """Returns each field with all its routes. Within an engine, the same name and description mean the same field."""
     mount_everything(root)
     document, groups = root.read("sys/internal/specs/openapi").ok(200).json, collections.defaultdict(set)
@@ -50,7 +59,7 @@ def restricting_fields(root: Client) -> list[list[Field]]:
         engine = re.match(r"/(auth/)?[^/]+", path)[0]
         for operation in filter(None, map(item.get, ("get", "post", "patch", "delete"))):
             for name, description in descriptions(document, operation).items():
-                if RESTRICTING.search(name):
+                if RESTRICTING.search(name) or (is_stored(item) and operation is item["post"]):
                     groups[engine, name, description].add(Field(path[1:], name))
     return sorted(sorted(group) for group in groups.values())
 
@@ -72,13 +81,22 @@ def generated_fields() -> Iterator[Field]:
     for subject in PROPERTIES:
         cases = generated(subject, 1)
         for part, route in subject.routes.items():
-            names = {name for case in cases for name in case[part] or () if RESTRICTING.search(name)}
+            names = {name for case in cases for name in case[part] or ()}
             yield from (Field(route, name) for name in names if restricts(subject, cases, part, name))
 
 
 def listed_fields() -> dict[Field, str | dict[str, str]]:
     return {Field(route, name): entry for route, entries in tomllib.loads(TABLE.read_text()).items() for name,
             entry in entries.items()}
+
+
+def plain_fields() -> set[Field]:
+    return {Field(route, name) for route, names in tomllib.loads(PLAIN.read_text()).items() for name in names.split()}
+
+
+def sets_field(test: str, name: str) -> bool:
+    """Whether a test has the field's name as a whole word. That it sees a refusal is for its author to ensure."""
+    return re.search(rf"\b{re.escape(name)}\b", source_of(test)) is not None
 
 
 def source_of(test: str) -> str:

@@ -4,12 +4,12 @@ import pytest
 
 from lib.node import Node
 
-from .restrictions import Field, generated_fields, listed_fields, restricting_fields, source_of
+from .restrictions import RESTRICTING, Field, candidate_fields, generated_fields, listed_fields, plain_fields, sets_field
 
 pytestmark = pytest.mark.coffer_only
 
 ADVICE = """
-By their names, these fields restrict something, but no test is known to see them do so. For each, do ONE of these:
+These fields may restrict something, but no test is known to see them do so. For each, do ONE of these:
 
  a) Write a test that sets the field and sees a request refused or limited by it. Name it in tests/properties/restrictions.toml,
     under the heading of its route, which may be there already:
@@ -19,17 +19,18 @@ By their names, these fields restrict something, but no test is known to see the
  b) If a property in tests/properties has the route in its `routes`, add the field to its generate() and model(). It counts as
     soon as it changes the model's result in one case.
 
- c) If the field restricts nothing, say why in restrictions.toml:   FIELD = {{ restricts_nothing = "REASON" }}
+ c) If the field restricts nothing, add it to its route in tests/properties/plain_fields.toml. If its name suggests
+    otherwise, say why in restrictions.toml instead:   FIELD = {{ restricts_nothing = "REASON" }}
 """
 
 
 @pytest.fixture(scope="module")
 def fields(server: Node) -> list[list[Field]]:
-    return restricting_fields(server.root)
+    return candidate_fields(server.root)
 
 
-def test_each_restricting_field_decides_a_generated_case_or_has_a_named_test(fields: list[list[Field]]) -> None:
-    tested = {*generated_fields(), *listed_fields()}
+def test_each_field_decides_a_generated_case_or_has_a_named_test_or_restricts_nothing(fields: list[list[Field]]) -> None:
+    tested = {*generated_fields(), *listed_fields(), *plain_fields()}
     missing = [group[0] for group in fields if tested.isdisjoint(group)]
     entries = "\n".join(f'    ["{route}"]\n    {name} = "server/FOLDER/test_FILE.py::test_NAME"' for route, name in missing)
     assert len(fields) > 200, "the route tables were not read"
@@ -44,7 +45,17 @@ def test_the_table_names_only_fields_that_exist_and_tests_that_set_them(fields: 
             problems.append(f'["{field.route}"] has no restricting field {field.name}: remove or correct the line')
         elif isinstance(entry, dict) and not entry.get("restricts_nothing"):
             problems.append(f'["{field.route}"] {field.name}: give a test, or restricts_nothing with a reason')
-        elif isinstance(entry, str) and field.name not in source_of(entry):
+        elif isinstance(entry, str) and not sets_field(entry, field.name):
             problems.append(f'["{field.route}"] {field.name}: {entry} does not exist, or does not mention the field')
     if problems:
         pytest.fail("\n".join(["In tests/properties/restrictions.toml:", *problems]), pytrace=False)
+
+
+def test_plain_fields_exist_and_have_no_name_that_suggests_a_restriction(fields: list[list[Field]]) -> None:
+    existing = {field for group in fields for field in group}
+    assert {field for field in plain_fields() if field not in existing or RESTRICTING.search(field.name)} == set()
+
+
+def test_a_longer_name_in_a_test_does_not_count_as_the_field() -> None:
+    test = "server/auth/test_ldap.py::test_an_empty_password_is_refused_whatever_deny_null_bind_says"
+    assert sets_field(test, "deny_null_bind") and not sets_field(test, "null_bind") and not sets_field(test, "deny_null")
