@@ -103,7 +103,8 @@ static int logout(struct cli *cli)
 }
 
 static const struct option_def logout_options[] = {
-    {"revoke", OPTION_FLAG, "Also revoke the token, with its child tokens and leases, except those with outlives_token.", NULL, NULL},
+    {"revoke", OPTION_FLAG,
+     "Also revoke the token, with its child tokens and leases, except those with outlives_token.", NULL, NULL},
     {0},
 };
 

@@ -193,9 +193,10 @@ static void add_whole_secrets(struct environment *environment, const json_t *sou
         const struct secret *secret = secrets_find(secrets, cli_text(json_array_get(sources, i)));
         bool is_database = strcmp(secret->engine, "database") == 0;
         if (is_database && database != NULL && database != secret)
-            cli_mistake("coffer run: %s overwrites the user and password of %s, whose other variables stay. Pass one of "
-                        "them with -env, such as -env=OTHER_URL=coffer://%s#url",
-                        secret->source, database->source, secret->source);
+            cli_mistake(
+                "coffer run: %s overwrites the user and password of %s, whose other variables stay. Pass one of "
+                "them with -env, such as -env=OTHER_URL=coffer://%s#url",
+                secret->source, database->source, secret->source);
         database = is_database ? secret : database;
         add_whole_secret(environment, secret);
     }

@@ -269,10 +269,11 @@ const struct upgrade_rule upgrade_database_rules[] = {
      .affects = detect_mysql},
     {.id = "database-doubts",
      .from = UP_TO_0C1B5559,
-     .change = "In MySQL and MariaDB without `performance_schema`, a revoked user's session survived inside a long "
-               "routine. While a busy session cannot be identified, the revoked lease now stays for up to an hour, "
-               "with a TTL of 0, and Coffer ends the session if it turns out to be that user's. On Galera and "
-               "multi-primary Group Replication, sessions at the other nodes survive as before, but now with a warning.",
+     .change =
+         "In MySQL and MariaDB without `performance_schema`, a revoked user's session survived inside a long "
+         "routine. While a busy session cannot be identified, the revoked lease now stays for up to an hour, "
+         "with a TTL of 0, and Coffer ends the session if it turns out to be that user's. On Galera and "
+         "multi-primary Group Replication, sessions at the other nodes survive as before, but now with a warning.",
      .advice = "End the sessions of dropped users that are still in the process list of any node.",
      .page = "using/secrets/database.md#replicas-and-poolers",
      .mount = "database",
