@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Writes the reference's page of limits, and those of name_tables.py: generate.py docs/reference
+"""Writes the reference's page of limits, and those of name_tables.py and credential_table.py: generate.py docs/reference
 
 Each table of the TOML files in limits/ is a topic, and each key in it something that is limited. In the text,
 {path/of/file.c:CONSTANT:unit} stands for the value of that #define. The unit is the constant's own: count, bytes, ms or s.
@@ -13,6 +13,7 @@ import re
 import tomllib
 from collections.abc import Callable
 
+import credential_table
 import name_tables
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -104,5 +105,6 @@ if __name__ == "__main__":
     parser.add_argument("folder", type=pathlib.Path, help="where to write the pages")
     output = parser.parse_args().folder
     (output / "limits.md").write_text(limits_page())
+    (output / "credentials.md").write_text(credential_table.page())
     for file in HERE.glob("names/*.toml"):
         (output / f"{file.stem}.md").write_text(name_tables.page(file))

@@ -117,6 +117,7 @@ static const char beginning[] =
     "| [Server options](options.md) | those of audit devices, `auto_join`, listeners, the image and the build |\n"
     "| [Policies and logins](access.md) | restrictions, templates, capabilities for tasks, lockouts |\n"
     "| [Values in secrets engines](engines.md) | database statements and connection strings, key types |\n"
+    "| [What ends a credential](credentials.md) | every kind of credential against every way to end it |\n"
     "| [Secrets in the environment](environment.md) | references of `coffer run`, .env and YAML files |\n"
     "| [Responses](responses.md) | reasons for refusals, states of leases, health problems and headers |\n"
     "| [Events](events.md) | event types, the members of messages, and close codes |\n"

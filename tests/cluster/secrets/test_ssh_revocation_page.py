@@ -232,6 +232,7 @@ def test_no_failed_fetch_locks_out_a_good_key_or_readmits_a_revoked_one(site: Si
     assert site.admitted("plain", "good", "test_key") == {"plain", "good"}
 
 
+@pytest.mark.exhaustive
 def test_sshd_is_not_told_of_a_list_that_could_not_be_fetched(site: Site) -> None:
     site.cluster.kill_all()
     install, configure = [block["text"] for _, block in blocks_of(HOW_TO / "ssh-revocation.md")][1:3]

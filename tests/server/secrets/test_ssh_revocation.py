@@ -54,7 +54,9 @@ def expiry_in_certificate(signed: Answer) -> int:
 def test_by_default_signing_stores_nothing_and_tells_the_expiry(server: Node, admin: Client) -> None:
     openssh.mount(admin, "plain")
     assert not {"generate_lease", "outlives_token"} & set(admin.read("plain/roles/ops").ok(200).data)
-    signed = sign(admin, "plain")
+    before = server.client().read("sys/leader").json["raft_committed_index"]
+    *_, signed = (sign(admin, "plain") for _ in range(40))
+    assert server.client().read("sys/leader").json["raft_committed_index"] < before + 20, "only background work writes"
     assert signed.lease_id == "" and signed.data["expiration"] == expiry_in_certificate(signed)
     assert admin.list("sys/leases/lookup/plain/").status == 404
 
@@ -159,9 +161,12 @@ def test_a_prefix_lists_all_its_certificates_until_an_hour_after_they_expire(nod
     wait_no_leases(root)
 
     node.faults.shift_clock(HOUR + HOUR // 2)
+    openssh.mount(root, "unleased")
+    wait_for("the certificates have expired", lambda: sign(root, "unleased", ttl=1).data["expiration"] > time.time() + HOUR)
     assert listed(root) == short | {long}
     node.faults.shift_clock(2 * HOUR + 60)
-    assert listed(root) == {long}
+    wait_for("only the longer one is listed", lambda: listed(root) == {long})
+    print(f"an hour after their expiry, it has {len(root.read('ssh/krl').raw)} bytes")
 
     rotation.restart(node, 2 * HOUR + 60, "rotator.look_often=error")
     node.wait_active()
