@@ -10,7 +10,7 @@ pytestmark = pytest.mark.coffer_only
 
 
 @pytest.mark.parametrize(("release", "rules"), [
-    ("0c1b5559", {"format-8", "site-switch-format", "aws-module-uploads"}),
+    ("0c1b5559", {"format-8", "site-switch-format", "terraform-uploads"}),
     ("30cebe31", {"format-8", "site-switch-format", "missing-library", "import-repeated-keys"}),
 ])
 def test_the_end_of_the_way_back_and_changed_exit_codes_are_shown_by_default(server: Node, unique: str, release: str, rules: set[str]) -> None:

@@ -368,7 +368,7 @@ const struct upgrade_rule upgrade_server_rules[] = {
      .advice = "Behind an NLB, raise `drain_time` in each node's `coffer.hcl`. `sys/step-down` answers only after "
                "that time, so give its callers a longer timeout: hvac's default is 30 s.",
      .page = "operating/load-balancers.md#aws"},
-    {.id = "aws-module-uploads",
+    {.id = "terraform-uploads",
      .from = FROM_30CEBE31 | FROM_0C1B5559,
      .needs_action = true,
      .change = "In the module `deploy/aws`, a transfer counts only if S3 confirms it. With AWS CLI 2.33 or later, a "
@@ -378,7 +378,7 @@ const struct upgrade_rule upgrade_server_rules[] = {
      .advice = "If your machines have such a CLI, roll them soon. Fetch the log with `./download audit`: `coffer audit "
                "search` reports missing entries.",
      .page = "operating/aws.md#search-the-audit-log"},
-    {.id = "aws-module-alarms",
+    {.id = "terraform-alarms",
      .from = FROM_30CEBE31 | FROM_0C1B5559,
      .change = "The module `deploy/aws` adds an alarm `not-serving` for each node, and all alarms also notify when "
                "they end. A plan warns unless `key_name` and `ssh_cidrs` are both set.",
