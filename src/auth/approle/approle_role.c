@@ -216,7 +216,8 @@ int role_write(struct request *req)
         return rc;
     if (is_new)
         role = new_role(req);
-    if (!is_new && field_given(req, "local_secret_ids"))
+    bool is_local = json_flag(role, "local_secret_ids", false);
+    if (!is_new && field_bool(req, "local_secret_ids", is_local) != is_local)
         return fail(req, ERR_INVALID, "local_secret_ids can only be modified during role creation");
     if (is_new)
         json_object_set_new(role, "local_secret_ids", json_boolean(field_bool(req, "local_secret_ids", false)));

@@ -63,8 +63,10 @@ static void drop_other_sources(const struct request *req, json_t *stored)
 }
 
 /* The client's secret is never sent to another provider: whoever changes the address may not know it. */
-static int keep_stored(struct request *req, json_t *stored, const char **ret_omitted)
+static int keep_stored(struct request *req, json_t *before, const char **ret_omitted)
 {
+    json_t *stored = json_copy(before);
+    request_own(req, stored);
     drop_other_sources(req, stored);
     if (field_given(req, "oidc_client_id") && !is_set(req, "oidc_client_id"))
         json_object_del(stored, "oidc_client_secret");
@@ -235,6 +237,14 @@ int jwt_config_load(struct request *req, const json_t **ret_config)
     return rc;
 }
 
+/* A new key ends the logins in progress, so a write that changes nothing keeps the stored one. */
+static void set_state_key(json_t *config, const json_t *before)
+{
+    json_object_set(config, "state_key", json_object_get(before, "state_key"));
+    if (json_object_get(config, "state_key") == NULL || !json_equal(config, before))
+        json_object_set_new(config, "state_key", carried_key());
+}
+
 int jwt_config_write(struct request *req)
 {
     json_t *before = NULL;
@@ -257,7 +267,7 @@ int jwt_config_write(struct request *req)
     if (rc == OK)
         rc = check_algorithms(req, config);
     if (rc == OK && json_str(config, "oidc_client_id", "")[0] != '\0')
-        json_object_set_new(config, "state_key", carried_key());
+        set_state_key(config, before);
     return rc == OK ? settings_warn_kept(req, mount_put(req, "config", config), omitted) : rc;
 }
 

@@ -72,26 +72,38 @@ static int store(struct request *req)
     return rc == OK ? mount_put(req, "config", config) : rc;
 }
 
-/*
- * A write with the host replaces everything: the reviewer's token must not be sent to another cluster, and Terraform
- * removes a setting by leaving it out.
- */
-int kubernetes_config_write(struct request *req)
-{
-    int rc = field_given(req, "kubernetes_host") ? OK : settings_keep_record(req, "config");
-    if (rc == OK)
-        rc = store(req);
-    if (rc == OK)
-        warn_of_renewals(req);
-    return rc;
-}
-
 /* ERR_NOTFOUND without a sentence. */
 static int load(struct request *req, json_t **ret_config)
 {
     int rc = mount_get(req, "config", ret_config);
     if (rc == OK)
         request_own(req, *ret_config);
+    return rc;
+}
+
+/* A read shows token_reviewer_jwt_set in place of the token, so a configuration that is written back keeps it. */
+static int keep_reviewer(struct request *req)
+{
+    json_t *stored;
+    if (!field_bool(req, "token_reviewer_jwt_set", false) || field_given(req, "token_reviewer_jwt"))
+        return OK;
+    int rc = load(req, &stored);
+    if (rc == OK && json_str_is(stored, "kubernetes_host", field_str(req, "kubernetes_host", "")))
+        json_object_set(req->fields, "token_reviewer_jwt", json_object_get(stored, "token_reviewer_jwt"));
+    return rc == ERR_NOTFOUND ? OK : rc;
+}
+
+/*
+ * A write with the host replaces everything: the reviewer's token must not be sent to another cluster, and Terraform
+ * removes a setting by leaving it out.
+ */
+int kubernetes_config_write(struct request *req)
+{
+    int rc = field_given(req, "kubernetes_host") ? keep_reviewer(req) : settings_keep_record(req, "config");
+    if (rc == OK)
+        rc = store(req);
+    if (rc == OK)
+        warn_of_renewals(req);
     return rc;
 }
 

@@ -16,6 +16,9 @@ static const struct field config_fields[] = {
      "The token to authenticate to the API with. Default: in a pod, the pod's own token; otherwise the token that logs "
      "in.",
      .flags = FIELD_SENSITIVE},
+    {"token_reviewer_jwt_set", FIELD_BOOL,
+     "Whether to keep the stored token_reviewer_jwt in a write with the same kubernetes_host. A read shows whether "
+     "there is one."},
     {"pem_keys", FIELD_LIST,
      "The public keys that service account tokens are signed with, in PEM. Tokens signed with other keys are then "
      "refused."},

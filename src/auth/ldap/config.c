@@ -117,19 +117,26 @@ const char *ldap_name(struct request *req, const json_t *config, const char *typ
     return folded;
 }
 
+/* The settings that every read shows, with their defaults. A new reference. */
+static json_t *shown_defaults(void)
+{
+    json_t *shown = json_read(usual, sizeof usual - 1);
+    for (size_t i = 0; i < sizeof unseen / sizeof unseen[0]; i++)
+        json_object_del(shown, unseen[i]);
+    return shown;
+}
+
 int ldap_config_read(struct request *req)
 {
     json_t *config;
     int rc = ldap_config_load(req, &config);
     if (rc != OK)
         return rc;
-    json_t *data = json_read(usual, sizeof usual - 1);
+    json_t *data = shown_defaults();
     json_object_update_existing(data, config);
     for (const char *const *name = optional; *name != NULL; name++)
         if (json_object_get(config, *name) != NULL)
             json_object_set(data, *name, json_object_get(config, *name));
-    for (size_t i = 0; i < sizeof unseen / sizeof unseen[0]; i++)
-        json_object_del(data, unseen[i]);
     token_params_describe(config, no_aliases, data);
     rc = root_rotation_show(req, LDAP_ROOT, data);
     reply_data(req, data);
@@ -225,6 +232,21 @@ static bool changes(const struct request *req, const json_t *config, const char 
     return field_given(req, name) && strcmp(field_str(req, name, ""), json_str(config, name, "")) != 0;
 }
 
+/*
+ * A read shows tls_max_version even while it is not enforced. A write that repeats it among all the other settings of a
+ * read is no request to enforce it.
+ */
+static bool sets_tls_max(struct request *req, const json_t *config)
+{
+    json_t *shown = shown_defaults(), *unused;
+    const char *name;
+    bool is_write_back = field_given(req, "tls_max_version") && !changes(req, config, "tls_max_version");
+    request_own(req, shown);
+    json_object_foreach(shown, name, unused)
+        is_write_back &= field_given(req, name);
+    return field_given(req, "tls_max_version") && !(is_write_back && mount_has(req, "config") == OK);
+}
+
 int ldap_config_write(struct request *req)
 {
     json_t *config;
@@ -233,10 +255,10 @@ int ldap_config_write(struct request *req)
         return rc;
     if (changes(req, config, "binddn") || changes(req, config, "bindpass"))
         json_object_del(config, "next_bindpass");
+    if (sets_tls_max(req, config))
+        json_object_set_new(config, TLS_MAX_IS_SET, json_true());
     fields_into(req, config);
     optional_fields_into(req, optional, config);
-    if (field_given(req, "tls_max_version"))
-        json_object_set_new(config, TLS_MAX_IS_SET, json_true());
     json_object_set_new(config, "url", json_string(arena_lower(&req->arena, json_str(config, "url", ""))));
     json_object_set_new(config, "userattr", json_string(arena_lower(&req->arena, json_str(config, "userattr", ""))));
     rc = token_params_take(req, config, no_aliases);

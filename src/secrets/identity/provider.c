@@ -143,10 +143,22 @@ static int check_scopes(struct request *req, const json_t *provider)
     return rc;
 }
 
+/* A read shows the whole issuer URL, of which only the origin can be set. Writing that URL back changes nothing. */
+static int ignore_current_issuer(struct request *req, const char *name)
+{
+    json_t *provider;
+    int rc = record_load(req, &oidc_providers, name, &provider);
+    if (rc == OK && strcmp(field_str(req, "issuer", ""), provider_issuer(req, name, provider)) == 0)
+        json_object_del(req->fields, "issuer");
+    return rc == ERR_NOTFOUND ? OK : rc;
+}
+
 int provider_write(struct request *req)
 {
     json_t *provider;
-    int rc = oidc_record_take(req, &oidc_providers, &provider, NULL);
+    int rc = ignore_current_issuer(req, capture(req, "name"));
+    if (rc == OK)
+        rc = oidc_record_take(req, &oidc_providers, &provider, NULL);
     if (rc == OK && field_given(req, "issuer"))
         rc = oidc_check_issuer(req, json_str(provider, "issuer", ""));
     if (rc == OK)

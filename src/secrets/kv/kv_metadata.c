@@ -246,8 +246,11 @@ static int change_key(struct request *req, struct kv_key *key, bool is_patch)
         return rc;
     warn_of_mandate(req, "cas_required", config.cas_required);
     warn_of_mandate(req, "metadata_cas_required", config.metadata_cas_required);
+    /* Metadata that is written back as it was read must not start to destroy versions. */
+    bool is_write_back =
+        limits.max_versions == key->limits.max_versions && json_object_get(req->data, "current_version") != NULL;
     key->limits = limits;
-    key->is_limit_strict |= field_given(req, "max_versions");
+    key->is_limit_strict |= field_given(req, "max_versions") && !is_write_back;
     key->updated_ns = request_time_ns(req);
     key->metadata_version++;
     return kv_event_if_ok(req, kv_key_save(req, key), is_patch ? KV_EVENT_METADATA_PATCH : KV_EVENT_METADATA_WRITE);

@@ -166,7 +166,7 @@ def kubernetes_config(world: World) -> Case:
                 {"kubernetes_ca_cert": world.certificate, "pem_keys": [world.certificate]},
                 replacing={"kubernetes_host": "the reviewer's token must not go to another cluster, and Terraform removes a "
                                               "setting by leaving it out"},
-                secrets=("token_reviewer_jwt",))
+                linked=(("token_reviewer_jwt", "token_reviewer_jwt_set"),), fixed=("token_reviewer_jwt_set",), secrets=("token_reviewer_jwt",))
 
 
 def kubernetes_role(_: World) -> Case:

@@ -108,8 +108,7 @@ const struct upgrade_rule upgrade_access_rules[] = {
     {.id = "ldap-tls-max-version",
      .from = UP_TO_A75B8110,
      .change = "`tls_max_version` had no effect. It applies from the next write that contains it, such as one by "
-               "Terraform or of a configuration that you have read. With the default, `tls12`, a directory that "
-               "requires TLS 1.3 is then unreachable.",
+               "Terraform. With the default, `tls12`, a directory that requires TLS 1.3 is then unreachable.",
      .advice = "Write `tls_max_version=tls13`.",
      .page = "using/auth/ldap.md",
      .mount = "auth/ldap",

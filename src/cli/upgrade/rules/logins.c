@@ -161,5 +161,12 @@ const struct upgrade_rule upgrade_login_rules[] = {
      .change = "With `upndomain` and without `binddn`, a `userfilter` such as `(mail={{.Username}})` finds users "
                "who lack that `userPrincipalName`. They were refused.",
      .page = "using/auth/ldap.md#active-directory"},
+    {.id = "write-back",
+     .from = UP_TO_0C1B5559,
+     .change = "Writing back all that a read returned no longer removes the `token_reviewer_jwt` of `kubernetes`, ends "
+               "OIDC logins in progress, or repeats CORS headers. Nor does it begin to enforce the `tls_max_version` "
+               "of `ldap`, or the `max_versions` of a secret that has more. AppRole roles and OIDC providers accept "
+               "such a write; they refused it.",
+     .advice = "To enforce `tls_max_version` or `max_versions`, write it alone."},
     {0},
 };

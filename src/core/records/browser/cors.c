@@ -127,8 +127,9 @@ int cors_enable(struct request *req, const json_t *origins, const json_t *header
     json_t *all = json_array();
     for (size_t i = 0; usual_headers[i] != NULL; i++)
         json_array_append_new(all, json_string(usual_headers[i]));
-    if (headers != NULL)
-        json_array_extend(all, (json_t *)headers);
+    for (size_t i = 0; i < json_array_size(headers); i++) /* a read includes the usual ones, and may be written back */
+        if (!str_is_one_of(json_string_value(json_array_get(headers, i)), usual_headers))
+            json_array_append(all, json_array_get(headers, i));
     json_t *config = json_pack("{s:O, s:o, s:b}", "allowed_origins", origins, "allowed_headers", all,
                                "allow_credentials", allows_credentials);
     return txn_put_new(req->txn, RECORD_PATH, config);
