@@ -48,6 +48,7 @@ PARTS = {
     r"auth/approle/role/{role_name}/[a-z-]+": "one setting of auth/approle/role/{role_name}",
     r"auth/oidc/(config|role/{name})": "auth/jwt by another name",
     r"sys/rotate/keyring/config": "sys/rotate/config by another name",
+    r"sys/mounts/auth/{path}/tune": "sys/auth/{path}/tune by another name",
 }
 Fields = dict[str, dict[str, Any]]  # the schema of each field, by name
 
