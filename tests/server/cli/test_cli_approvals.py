@@ -187,6 +187,19 @@ def test_a_request_that_fails_after_its_approval_says_that_it_needs_a_new_one(te
         assert done.returncode == 2 and "check-and-set" in done.stderr and "needs a new approval" in done.stderr
 
 
+@pytest.mark.exhaustive
+def test_unwrap_says_that_an_outage_of_aws_has_used_up_the_approval(team: Team, unique: str) -> None:
+    root, nowhere = team.server.root, "http://127.0.0.1:1"
+    root.write(f"sys/mounts/{unique}", type="aws").ok()
+    root.write(f"{unique}/config/root", access_key="AKIAX", secret_key="s", iam_endpoint=nowhere, sts_endpoint=nowhere, max_retries=0).ok()
+    root.write(f"{unique}/roles/a", credential_type="assumed_role", role_arns="arn:aws:iam::123456789012:role/a").ok()
+    team.office.set_policy(team.ann.name, controlled(f"{unique}/creds/a", "read", factor(unique)))
+    request = held(team.ann.client.read(f"{unique}/creds/a"))
+    team.approve()
+    done = team.cli(team.ann, "unwrap", request.token)
+    assert done.returncode == 2 and "Code: 502" in done.stderr and "needs a new approval" in done.stderr, done.stderr
+
+
 def test_an_approver_without_the_rule_is_told_that_parameters_are_hidden(team: Team, unique: str) -> None:
     request = held(team.ann.client.write(team.api_path, data={"password": "new"}))
     shown = team.cli(team.office.person(f"eve-{unique}", groups=unique, token_policies="default"), "approval", "show", request.accessor).stdout
