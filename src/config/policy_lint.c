@@ -137,7 +137,6 @@ json_t *policy_lint(const char *text, json_t *mounts)
             check_rule(item, mounts, warnings);
     if (hcl_is_json(hcl))
         check_json_keys(text, warnings);
-    policy_lint_control_groups(root, mounts, warnings);
     hcl_free(hcl);
     return warnings;
 }

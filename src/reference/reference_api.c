@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/json.h"
+#include "core/engine/second_paths.h"
 #include "core/records/mount/mount.h"
 #include "core/engine/field.h"
 #include "core/pipeline/help/openapi.h"
@@ -105,6 +106,23 @@ static void put_parameters(struct buf *page, const char *mount, const struct rou
     put_fields_or_reference(page, mount, route, described_at(routes, route));
 }
 
+/* Lists what else does the job of an operation, and so needs the same rule. */
+static void put_second_paths(struct buf *page, const char *mount, const struct route *routes, const struct route *route)
+{
+    size_t n = 0;
+    for (const struct route *second = routes; second->path != NULL; second++) {
+        if (!route_is_second_path(routes, second, route))
+            continue;
+        if (n++ == 0)
+            buf_printf(page, "\nSecond paths of `%s`:", method_of(route->operation));
+        buf_printf(page, "%s `%s %s", n > 1 ? "," : "", method_of(second->operation), mount);
+        openapi_put_path(second->path, page);
+        buf_puts(page, "`");
+    }
+    if (n > 0)
+        buf_puts(page, ".\n");
+}
+
 static void put_path(struct buf *page, const char *mount, const struct route *routes, const struct route *first)
 {
     buf_printf(page, "\n### `%s", mount);
@@ -112,6 +130,8 @@ static void put_path(struct buf *page, const char *mount, const struct route *ro
     buf_puts(page, "`\n\n| | |\n|---|---|\n");
     for (const struct route *route = first; route != NULL; route = next_of(route + 1, first->path))
         put_operation(page, route);
+    for (const struct route *route = first; route != NULL; route = next_of(route + 1, first->path))
+        put_second_paths(page, mount, routes, route);
     for (const struct route *route = first; route != NULL; route = next_of(route + 1, first->path))
         put_parameters(page, mount, routes, route);
 }

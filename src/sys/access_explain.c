@@ -11,6 +11,7 @@
 #include "core/pipeline/verdict.h"
 #include "core/records/identity/holder.h"
 #include "core/records/namespace/namespace_former.h"
+#include "core/records/policy/policy_findings.h"
 #include "sys/access.h"
 
 #define DRAFTS_MAX 16
@@ -205,15 +206,18 @@ int sys_policies_explain(struct request *req)
 
 /* ---- Linting a policy text ---- */
 
-static int lint_policy(struct request *req, const struct acl *caller)
+static int lint_policy(struct request *req)
 {
     const struct policy_record record = {.name = "draft", .text = field_str(req, "policy", "")};
     const char *path = field_str(req, "path", NULL);
+    struct policy_findings findings;
     struct policy *policy;
-    int rc = policy_draft(req, &record, &policy);
+    int rc = policy_findings(req, &record, &findings);
+    if (rc == OK)
+        rc = policy_draft(req, &record, &policy);
     if (rc != OK)
         return rc;
-    json_t *data = json_pack("{s:o}", "findings", policy_draft_warnings(req, record.text, caller));
+    json_t *data = json_pack("{s:O}", "findings", findings.warnings);
     if (path != NULL)
         json_object_update_new(data, policy_draft_access(req, policy, path + (path[0] == '/')));
     policy_unref(policy);
@@ -231,7 +235,7 @@ int sys_policies_lint(struct request *req)
     if (rc == OK && !acl_touches(acl, request_whole_path(req, "sys/policies/acl/")) && !has_rule_for_route(req, acl))
         rc = request_deny_by_policy(req, "no_rule");
     if (rc == OK)
-        rc = lint_policy(req, acl);
+        rc = lint_policy(req);
     acl_unref(acl);
     return rc;
 }

@@ -10,6 +10,7 @@
 #include "core/pipeline/verdict.h"
 #include "core/records/identity/holder.h"
 #include "core/records/policy/policy_diff.h"
+#include "core/records/policy/policy_findings.h"
 #include "sys/access.h"
 #include "sys/handlers.h"
 
@@ -364,10 +365,14 @@ int sys_policies_diff(struct request *req)
         .allows_slashes = field_bool(req, "allow_slashes_in_identity_templates", false),
         .allows_wildcards = field_bool(req, "allow_wildcards_in_identity_templates", false),
     };
+    struct policy_findings findings;
+    if (rc == OK)
+        rc = policy_findings(req, &record, &findings);
     if (rc == OK)
         rc = policy_draft(req, &record, &review.draft);
     if (rc != OK)
         return rc;
+    json_object_set(review.data, "findings", findings.warnings);
     rc = compare_holders(req, &review);
     policy_unref(review.draft);
     return rc == OK ? review_reply(req, &review) : rc;

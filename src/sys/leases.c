@@ -167,17 +167,6 @@ int sys_leases_renew(struct request *req)
     return rc;
 }
 
-/* RFC 7240. */
-static bool prefers_body(struct request *req)
-{
-    json_t *values = req->header_values != NULL ? req->header_values(req, "prefer") : NULL;
-    bool prefers = false;
-    for (size_t i = 0; i < json_array_size(values); i++)
-        prefers |= strstr(json_string_value(json_array_get(values, i)), "return=representation") != NULL;
-    json_decref(values);
-    return prefers;
-}
-
 /* Passes rc on. Warnings in the body would turn the 204 that clients check for into 200, so a client has to ask. */
 static int with_warnings(struct request *req, const char *prefix, int rc)
 {
@@ -187,7 +176,7 @@ static int with_warnings(struct request *req, const char *prefix, int rc)
         lease_warnings(req, &(struct lease_warning_filter){.prefix = prefix, .since_ms = req->started_ms});
     for (size_t i = 0; i < json_array_size(warnings); i++) {
         const char *text = json_string_value(json_array_get(warnings, i));
-        if (prefers_body(req))
+        if (request_prefers_body(req))
             reply_warn(req, "%s", text);
         else
             reply_warn_in_header(req, "%s", text);
@@ -235,7 +224,8 @@ static void reply_count(struct request *req, const char *id, const char *prefix)
 {
     struct lease *lease;
     struct token *token;
-    if (!prefers_body(req) || req->caller != NULL) /* while it waited for its turn, the worker may have revoked it */
+    if (!request_prefers_body(req) ||
+        req->caller != NULL) /* while it waited for its turn, the worker may have revoked it */
         return;
     struct count count = {.prefix = prefix,
                           .n = lease_get(req, id, &lease) == OK ||

@@ -15,8 +15,10 @@
 #include "core/engine/event_outcome.h"
 #include "core/engine/field.h"
 #include "core/engine/request.h"
+#include "core/engine/warning_header.h"
 #include "core/records/policy/policy.h"
 #include "core/records/policy/policy_explain.h"
+#include "core/records/policy/policy_findings.h"
 #include "core/records/token/token.h"
 #include "sys/handlers.h"
 
@@ -195,6 +197,18 @@ static int take_end(struct request *req, struct policy_record *record)
     return rc;
 }
 
+/*
+ * Warnings in the body turn 204 into 200, and some clients check for 204. Only serious findings are worth that: the
+ * others are common in policies that work.
+ */
+static void reply_findings(struct request *req, const struct policy_findings *findings)
+{
+    bool is_for_body = findings->is_serious || req->warnings != NULL || request_prefers_body(req);
+    for (size_t i = 0; i < json_array_size(findings->warnings); i++)
+        (is_for_body ? reply_warn : reply_warn_in_header)(req, "%s",
+                                                          json_string_value(json_array_get(findings->warnings, i)));
+}
+
 /* Changes a record by what the caller gave. cas: what must be there unless he names another version; NULL: anything. */
 static int change(struct request *req, struct policy_record *record, const int64_t *cas)
 {
@@ -205,9 +219,14 @@ static int change(struct request *req, struct policy_record *record, const int64
     record->cas_required = field_bool(req, "cas_required", record->cas_required);
     record->allows_slashes = field_bool(req, "allow_slashes_in_identity_templates", record->allows_slashes);
     record->allows_wildcards = field_bool(req, "allow_wildcards_in_identity_templates", record->allows_wildcards);
+    struct policy_findings findings;
     int rc = take_end(req, record);
     if (rc == OK)
+        rc = policy_findings(req, record, &findings);
+    if (rc == OK)
         rc = policy_write(req, record, field_given(req, "cas") ? &given : cas);
+    if (rc == OK)
+        reply_findings(req, &findings);
     return event_if_ok(req, rc, "policy/write", "policies/acl/", record->name);
 }
 

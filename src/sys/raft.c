@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "core/context/core.h"
 #include "core/engine/request.h"
+#include "core/node/cluster/discover.h"
 #include "core/node/seal/seal.h"
 #include "sys/handlers.h"
 
@@ -87,7 +88,9 @@ int sys_raft_join(struct request *req)
         return fail(req, ERR_INVALID, "raft storage is already initialized");
     if (!has_place)
         return fail(req, ERR_INVALID, "leader_api_addr or auto_join must be given");
-    int rc = join_start(req->core, req->fields, &err);
+    int rc = field_str(req, "auto_join", "")[0] != '\0' ? discover_check_request(req->fields, &err) : OK;
+    if (rc == OK)
+        rc = join_start(req->core, req->fields, &err);
     if (rc != OK)
         return fail(req, rc, "failed to join raft cluster: %s", err_text(&err));
     reply_data(req, json_pack("{s:b}", "joined", 1));

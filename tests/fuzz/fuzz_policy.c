@@ -5,6 +5,7 @@
 
 #include "base/json.h"
 #include "config/policy_lint.h"
+#include "core/records/policy/policy_bypass.h"
 #include "core/records/policy/policy_explain.h"
 
 int LLVMFuzzerInitialize(int *argc, char ***argv);
@@ -43,6 +44,22 @@ static void lint(const char *data, size_t len)
     free(text);
 }
 
+static void find_bypasses(struct policy *policy)
+{
+    static const struct route routes[] = {
+        {"a/*path/b", OP_UPDATE, .help = ""},
+        {"a/:name/@role", OP_READ, .help = ""},
+        {"b/*path", OP_DELETE, .help = ""},
+        {"c/", OP_LIST, .help = ""},
+        {0},
+    };
+    const struct mount_routes mount = {"a/", routes};
+    json_t *warnings = json_array();
+    policy_find_bypasses(&(struct bypass_search){.policy = policy, .mounts = &mount, .n_mounts = 1}, warnings,
+                         warnings);
+    json_decref(warnings);
+}
+
 int LLVMFuzzerTestOneInput(const unsigned char *data, size_t size)
 {
     const unsigned char *end = memchr(data, '\0', size);
@@ -54,6 +71,7 @@ int LLVMFuzzerTestOneInput(const unsigned char *data, size_t size)
         struct acl *acl = acl_new((struct policy *[]){policy, policy}, 2, false);
         ask(acl, path);
         acl_unref(acl);
+        find_bypasses(policy);
         policy_unref(policy);
     }
     lint((const char *)data, len);

@@ -2,10 +2,12 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "cli/client/api.h"
 #include "cli/command/policy.h"
 #include "cli/data/unicode.h"
 #include "cli/data_args.h"
+#include "cli/options.h"
 #include "cli/output/output.h"
 #include "config/policy_lint.h"
 
@@ -69,14 +71,20 @@ json_t *policy_read_file(struct cli *cli, const char *path)
     return policy;
 }
 
-void policy_print_lint(struct cli *cli, const char *text)
+static void print_findings(const json_t *findings, const json_t *printed)
+{
+    for (size_t i = 0; i < json_array_size(findings); i++)
+        if (!json_list_has(printed, cli_text(json_array_get(findings, i))))
+            fprintf(stderr, "WARNING! %s\n", cli_text(json_array_get(findings, i)));
+}
+
+void policy_print_lint(struct cli *cli, const char *text, const json_t *from_server)
 {
     json_t *reply = NULL;
     if (api_preflight(cli, "sys/internal/ui/mounts", &reply) != OK)
         reply = NULL;
-    const json_t *warnings = cli_keep(cli, policy_lint(text, json_map_at(json_map_at(reply, "data"), "secret")));
-    for (size_t i = 0; i < json_array_size(warnings); i++)
-        fprintf(stderr, "WARNING! %s\n", cli_text(json_array_get(warnings, i)));
+    print_findings(from_server, NULL);
+    print_findings(cli_keep(cli, policy_lint(text, json_map_at(json_map_at(reply, "data"), "secret"))), from_server);
 }
 
 static int policy_write(struct cli *cli)
@@ -85,10 +93,11 @@ static int policy_write(struct cli *cli)
     json_t *policy = policy_read_file(cli, cli->argv[1]), *secret;
     if (policy == NULL)
         return EXIT_REMOTE;
+    if (!option_flag(cli, "output-curl-string") && option_text(cli, "wrap-ttl") == NULL)
+        api_set_header(cli, "Prefer", "return=representation");
     if (api_write(cli, cli_printf(cli, "sys/policies/acl/%s", name), json_pack("{s:O}", "policy", policy), &secret))
         return cli_fail(cli, "Error uploading policy");
-    policy_print_lint(cli, cli_text(policy));
-    output_warnings(secret);
+    policy_print_lint(cli, cli_text(policy), json_list_at(secret, "warnings"));
     if (strcmp(name, cli->argv[0]) != 0)
         fprintf(stderr, "Policy name was converted from \"%s\" to \"%s\"\n", cli->argv[0], name);
     return cli_success(cli, "Success! Uploaded policy: %s", name);
@@ -118,7 +127,7 @@ const struct command policy_commands[] = {
      NULL, 1, 1, COMMAND_FORMAT},
     {"policy write", policy_write, "Create or replace a policy", "NAME FILE",
      "Uploads the policy in FILE (HCL or JSON), or on standard input if FILE is -. Warns of rules that no request can "
-     "match.\n\n"
+     "match, and of ways around a control group or a deny.\n\n"
      "$ echo 'path \"aws/creds/my-ec2-role\" { capabilities = [\"read\"] }' | coffer policy write aws-dynamic-read -\n",
      NULL, 2, 2, 0},
     {"policy fmt", NULL, "Format a policy file", "",

@@ -9,8 +9,8 @@
 char *policy_name_argument(struct cli *cli);
 /* Returns the file's content as a JSON string owned by the command, or NULL after printing an error. */
 json_t *policy_read_file(struct cli *cli, const char *path);
-/* Warns of rules that no request can match. Asks the server for the mounts that the token may see. */
-void policy_print_lint(struct cli *cli, const char *text);
+/* Prints the server's findings (an array, or NULL), and the rules without effect that an older server leaves out. */
+void policy_print_lint(struct cli *cli, const char *text, const json_t *from_server);
 
 /* policy_access.c */
 int policy_explain(struct cli *cli);

@@ -45,6 +45,8 @@ static int query_and_print(struct cli *cli, const char *route, json_t *body, pri
     if (data == NULL)
         return cli_refuse("Error evaluating policies: the response has no data");
     output_warnings(reply);
+    if (json_str(body, "policy", NULL) != NULL)
+        policy_print_lint(cli, json_str(body, "policy", ""), json_list_at(data, "findings"));
     int code = EXIT_OK;
     if (cli->format == FORMAT_TABLE)
         print(cli, data);
@@ -327,7 +329,6 @@ int policy_diff(struct cli *cli)
         if (text == NULL)
             return EXIT_LOCAL;
         json_object_set(body, "policy", text);
-        policy_print_lint(cli, cli_text(text));
     }
     return query_and_print(cli, "diff", body, print_diff);
 }

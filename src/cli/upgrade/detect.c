@@ -5,6 +5,7 @@
 
 #include "base/buf.h"
 #include "config/hcl.h"
+#include "config/hcl_compat.h"
 
 #define ANY_OF(...) ((const char *const[]){__VA_ARGS__, NULL})
 
@@ -85,6 +86,37 @@ static bool limits_parameters(const char *path, const json_t *rule)
 {
     (void)path;
     return is_set(rule, "allowed_parameters") || is_set(rule, "denied_parameters");
+}
+
+static bool names_one_below(const char *path, const char *directory)
+{
+    const char *at = strstr(path, directory), *name = at != NULL ? at + strlen(directory) : "";
+    return name[0] != '\0' && strcmp(name, "*") != 0;
+}
+
+static bool names_namespace_or_ui_header(const char *path, const json_t *rule)
+{
+    (void)rule;
+    return names_one_below(path, "sys/namespaces/") || names_one_below(path, "sys/config/ui/headers/");
+}
+
+static bool has_control_group(const char *path, const json_t *rule)
+{
+    (void)path;
+    return json_object_get(rule, "control_group") != NULL;
+}
+
+bool detect_respelled_name(const struct upgrade_record *record)
+{
+    return has_rule(record, names_namespace_or_ui_header);
+}
+
+bool detect_serious_findings(const struct upgrade_record *record)
+{
+    const char *text = json_str(record->data, "policy", "");
+    bool is_json = text[strspn(text, " \t\r\n")] == '{';
+    return has_rule(record, has_control_group) ||
+           (is_json && hcl_check_unique_keys(text, strlen(text), &(struct err){0}) != OK);
 }
 
 bool detect_templated_deny(const struct upgrade_record *record)

@@ -12,6 +12,8 @@ upgrade_detector detect_namespaced;
 upgrade_detector detect_templated_deny;
 upgrade_detector detect_templated_grant;
 upgrade_detector detect_parameter_limits;
+upgrade_detector detect_respelled_name;
+upgrade_detector detect_serious_findings;
 upgrade_detector detect_inherited_mfa;
 upgrade_detector detect_pod_token;
 upgrade_detector detect_ignored_userfilter;

@@ -42,3 +42,13 @@ void reply_warn_in_header(struct request *req, const char *fmt, ...)
             *at = '?';
     header->value = value;
 }
+
+bool request_prefers_body(struct request *req)
+{
+    json_t *values = req->header_values != NULL ? req->header_values(req, "prefer") : NULL;
+    bool prefers = false;
+    for (size_t i = 0; i < json_array_size(values); i++)
+        prefers |= strstr(json_string_value(json_array_get(values, i)), "return=representation") != NULL;
+    json_decref(values);
+    return prefers;
+}

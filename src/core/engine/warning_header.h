@@ -12,5 +12,7 @@
 void reply_warn_in_header(struct request *req, const char *fmt, ...) PRINTF_LIKE(2, 3);
 /* The value of that header, or NULL. */
 const char *reply_header_warning(struct request *req);
+/* Whether the client has asked for warnings in the body, with `Prefer: return=representation` (RFC 7240). */
+bool request_prefers_body(struct request *req);
 
 #endif

@@ -13,7 +13,7 @@ from lib.moto import REGION
 from lib.pod import PodApi, is_account
 from lib.process import wait_for
 from lib.static_seal import StaticSeal
-from lib.web import Request
+from lib.web import Request, Service
 
 pytestmark = pytest.mark.coffer_only
 
@@ -103,6 +103,22 @@ def test_who_it_is_and_its_region_are_found_out_by_an_instance_itself(cluster, i
 def test_the_join_api_says_why_no_node_is_found(node, instances: Instances, search: dict[str, str], why: str) -> None:
     answer = node.api("POST", "sys/storage/raft/join", auto_join=instances.search(**search))
     assert answer.status in (400, 502) and why in answer.errors[0] and instances.keys[1] not in answer.errors[0]
+
+
+def test_a_join_request_cannot_choose_where_the_node_sends_its_own_credentials(nodes, instances: Instances) -> None:
+    with Service() as listener:
+        node = nodes.node(env={"AWS_ACCESS_KEY_ID": instances.keys[0], "AWS_SECRET_ACCESS_KEY": instances.keys[1],
+                               "AWS_EC2_METADATA_DISABLED": "true", "AWS_ENDPOINT_URL_EC2": instances.url})
+        node.start()
+
+        def join(endpoint: str) -> str:
+            search = instances.search("none", access_key_id="", secret_access_key="", endpoint=endpoint)
+            return node.api("POST", "sys/storage/raft/join", auto_join=search).errors[0]
+
+        for endpoint in listener.url, f"{listener.url}/https://ec2.{REGION}.amazonaws.com":
+            assert "sends its own AWS credentials only to EC2" in join(endpoint)
+        assert listener.asked == []
+        assert "found no other node" in join("") and "found no other node" in join(instances.url)
 
 
 def test_nodes_that_look_for_each_other_make_no_cluster_by_themselves(nodes, instances: Instances, tmp_path) -> None:

@@ -50,6 +50,33 @@ const struct upgrade_rule upgrade_access_rules[] = {
      .mount = "sys",
      .path = "policies/acl/",
      .affects = detect_parameter_limits},
+    {.id = "policy-name-spellings",
+     .from = UP_TO_0C1B5559,
+     .needs_action = true,
+     .change = "A rule for a namespace, or for its API lock, also applies to requests with a final slash. A rule for a "
+               "header of the web UI applies in upper and lower case alike. Such requests followed a wider rule, and "
+               "so passed a `deny` or a control group.",
+     .advice = "If a client needs what it could do only in the other spelling, grant it in the rule for the name. "
+               "Search the audit log for such requests.",
+     .page = "using/policies.md#upper-and-lower-case",
+     .mount = "sys",
+     .path = "policies/acl/",
+     .affects = detect_respelled_name},
+    {.id = "policy-write-warnings",
+     .from = UP_TO_0C1B5559,
+     .change = "Writing a policy gets 200 with `warnings` instead of 204 if a repeated JSON key drops rules, or if a "
+               "control group can be bypassed. The check now knows all second paths, and which rule wins.",
+     .advice = "After the upgrade, run `coffer policy diff NAME FILE` for these policies, and follow its warnings.",
+     .page = "using/policies.md",
+     .mount = "sys",
+     .path = "policies/acl/",
+     .affects = detect_serious_findings},
+    {.id = "join-endpoint",
+     .from = UP_TO_0C1B5559,
+     .change =
+         "A join request whose `auto_join` has an `endpoint` outside AWS must bring its own keys. The node sent its "
+         "AWS session there, for a caller without a token. `retry_join` is unchanged.",
+     .advice = "Add the keys, or set `AWS_ENDPOINT_URL_EC2` to that URL in the node's environment."},
     {.id = "rate-limit-case",
      .from = UP_TO_A75B8110,
      .change = "A rate limit whose path names a user, a policy or an auth method's role counts requests in upper and "

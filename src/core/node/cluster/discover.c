@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "core/node/cluster/discover.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "aws/ec2.h"
 #include "base/buf.h"
 #include "base/json.h"
+#include "base/regex.h"
 #include "base/url.h"
 #include "config/auto_join.h"
 #include "http/pod.h"
@@ -29,6 +31,43 @@ static int find_instances(const json_t *settings, const struct watch *watch, jso
                                           .endpoint = json_str(settings, "endpoint", ""),
                                           .keys = aws_keys_are_whole(&keys) ? &keys : NULL};
     return aws_ec2_addresses(&search, watch->may_go, watch->arg, ret_addresses, err);
+}
+
+/* Other hosts below amazonaws.com, such as buckets, belong to AWS's customers. */
+static bool is_ec2_endpoint(struct arena *arena, const char *url)
+{
+    static const char pattern[] = "^https://(vpce-[a-z0-9-]+\\.)?ec2(-fips)?\\.([a-z]+(-[a-z]+)+-[0-9]+\\.)?"
+                                  "((vpce\\.)?amazonaws\\.(com|com\\.cn|eu)|api\\.aws)(:443)?/?$";
+    const struct regex *regex = NULL;
+    long steps = 100000;
+    return regex_compile(arena, pattern, &regex, &(struct err){0}) == OK &&
+           regex_search(regex, url, &steps) == REGEX_MATCH;
+}
+
+static bool may_get_node_credentials(const char *endpoint)
+{
+    struct arena arena;
+    const char *own = getenv("AWS_ENDPOINT_URL_EC2");
+    arena_init(&arena);
+    bool may = endpoint[0] == '\0' || is_ec2_endpoint(&arena, endpoint) || (own != NULL && strcmp(endpoint, own) == 0);
+    arena_close(&arena);
+    return may;
+}
+
+int discover_check_request(const json_t *join, struct err *err)
+{
+    struct auto_join how;
+    int rc = auto_join_read(join, &how, err);
+    if (rc != OK)
+        return rc;
+    if (json_str(how.settings, "access_key_id", "")[0] == '\0' ||
+        json_str(how.settings, "secret_access_key", "")[0] == '\0')
+        rc = may_get_node_credentials(json_str(how.settings, "endpoint", "")) ? OK : ERR_INVALID;
+    json_decref(how.settings);
+    return rc == OK ? OK
+                    : err_set(err, rc,
+                              "auto_join: this node sends its own AWS credentials only to EC2. With this \"endpoint\", "
+                              "give \"access_key_id\" and \"secret_access_key\", or use retry_join");
 }
 
 /* ---- Kubernetes ---- */

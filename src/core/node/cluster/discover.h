@@ -14,5 +14,10 @@
  */
 int discover_nodes(const json_t *join, int (*may_go)(void *arg), void *arg, json_t *ret_joins,
                    struct err *err) MUST_CHECK;
+/*
+ * For auto_join in a request, which needs no token: ERR_INVALID if the caller chooses where the node's own AWS
+ * credentials go.
+ */
+int discover_check_request(const json_t *join, struct err *err) MUST_CHECK;
 
 #endif

@@ -236,6 +236,14 @@ struct acl *acl_filled(const struct acl *acl, const char *const *filled, const b
     return full;
 }
 
+struct acl *acl_filled_literally(struct arena *arena, const struct acl *acl)
+{
+    const char **texts = arena_alloc(arena, (acl->n_templates + 1) * sizeof *texts);
+    for (size_t i = 0; i < acl->n_templates; i++)
+        texts[i] = acl->templates[i].text;
+    return acl_filled(acl, texts, NULL);
+}
+
 bool policy_takes_value(const char *value, const char *refused)
 {
     return value[0] != '\0' && strpbrk(value, refused) == NULL;

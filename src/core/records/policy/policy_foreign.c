@@ -13,7 +13,7 @@
 #include "core/engine/router.h"
 #include "core/records/mount/mount.h"
 #include "core/records/namespace/namespace.h"
-#include "core/records/policy/policy_private.h"
+#include "core/records/policy/policy_sample.h"
 
 struct search {
     struct request *req; /* req->mount is the mount whose routes are tried */
@@ -24,65 +24,10 @@ struct search {
     struct arena arena; /* for one sample */
 };
 
-/* ---- Samples ---- */
-
 static bool ends_with(const char *text, const char *end)
 {
     size_t len = strlen(text), end_len = strlen(end);
     return len >= end_len && strcmp(text + len - end_len, end) == 0;
-}
-
-static const char *text_of(struct arena *arena, const struct rule_pattern *pattern)
-{
-    return pattern->is_prefix ? arena_join(arena, pattern->text, "*", NULL) : pattern->text;
-}
-
-/* Whether `segment` has a wildcard, and `other` is a special case of it. */
-static bool is_wider(const char *segment, size_t len, const char *other, size_t other_len)
-{
-    if (len == 0 || other_len == 0 || strchr("+*", *other) != NULL)
-        return false;
-    return (len == 1 && *segment == '+') || (segment[len - 1] == '*' && strncmp(segment, other, len - 1) == 0);
-}
-
-/* Fills the sample's wildcards from the pattern: "a/+/c*" and "+/b/cd/e" give "a/b/cd/e". */
-static const char *narrow_sample(struct arena *arena, const char *sample, const char *pattern)
-{
-    char *path = arena_alloc(arena, strlen(sample) + strlen(pattern) + 1), *to = path;
-    bool is_open = ends_with(sample, "*");
-    for (;; sample++, pattern++) {
-        size_t len = strcspn(sample, "/"), other_len = strcspn(pattern, "/");
-        to = is_wider(sample, len, pattern, other_len) ? mempcpy(to, pattern, other_len) : mempcpy(to, sample, len);
-        sample += len;
-        pattern += other_len;
-        if (*sample == '\0' || *pattern == '\0')
-            break;
-        *to++ = '/';
-    }
-    const char *rest = *sample == '\0' && is_open ? pattern : sample;
-    memcpy(to, rest, strlen(rest) + 1);
-    return path;
-}
-
-/* Converts a route to a policy pattern: "role/:name/secret-id" becomes "role/+/secret-id". */
-static const char *route_pattern(struct arena *arena, const char *route)
-{
-    char *pattern = arena_alloc(arena, strlen(route) + 1);
-    for (char *to = pattern; *route != '\0'; to++) {
-        bool is_capture = strchr(":@*", *route) != NULL;
-        *to = (char)(is_capture ? '+' : *route);
-        route += is_capture ? strcspn(route, "/") : 1;
-    }
-    return pattern;
-}
-
-/* The router rejects wildcards and templates in names, so their characters are replaced with 'x'. */
-static bool fits_route(struct arena *arena, const char *sample, const struct route *route)
-{
-    char *path = arena_strdup(arena, sample);
-    for (char *at = path; (at = strpbrk(at, "+*{}")) != NULL;)
-        *at = 'x';
-    return router_fits(route->path, path, NULL);
 }
 
 /* ---- Deciding ---- */
@@ -190,14 +135,14 @@ static void try_routes(struct search *search, const char *sample, const char *mo
 {
     struct arena *arena = &search->arena;
     size_t len = strlen(mount);
-    if (strncmp(narrow_sample(arena, sample, mount), mount, len) != 0)
+    if (strncmp(sample_narrow(arena, sample, mount), mount, len) != 0)
         return;
     for (const struct route *route = routes_of(search->req); route != NULL && route->path != NULL; route++) {
         if (!is_affected(route, search->cause))
             continue;
         const char *path =
-            narrow_sample(arena, sample, arena_join(arena, mount, route_pattern(arena, route->path), NULL));
-        if (fits_route(arena, path + len, route))
+            sample_narrow(arena, sample, arena_join(arena, mount, sample_of_route(arena, route->path), NULL));
+        if (router_fits(route->path, sample_for_router(arena, path + len), NULL))
             compare_decisions(search, path, mount, route);
     }
 }
@@ -242,7 +187,7 @@ static void try_overlaps(struct search *search, const char *sample)
     try_directory(search, sample);
     for (size_t i = 0; strchr(sample, '+') != NULL && i < search->acl->n_rules; i++) {
         const struct rule_pattern *other = &search->acl->rules[i].pattern;
-        const char *overlap = narrow_sample(&search->arena, sample, text_of(&search->arena, other));
+        const char *overlap = sample_narrow(&search->arena, sample, sample_of_rule(&search->arena, other));
         if (strcmp(overlap, sample) != 0 && pattern_matches(other, overlap, true))
             try_directory(search, overlap);
     }
@@ -268,7 +213,7 @@ static void try_lists(struct search *search, const struct rule_pattern *pattern)
 /* Rules with filled templates do not count as having capitals: they are lowercased along with the request's path. */
 static void try_spelling(struct search *search, const struct rule_pattern *pattern)
 {
-    const char *text = text_of(&search->arena, pattern);
+    const char *text = sample_of_rule(&search->arena, pattern);
     bool has_capitals = !pattern->is_filled && strcmp(text, arena_lower(&search->arena, text)) != 0;
     if (search->cause == FOREIGN_SLASH ? ends_with(text, "/") : has_capitals)
         try_mounts(search, text);

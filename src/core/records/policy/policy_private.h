@@ -201,6 +201,8 @@ struct acl {
     struct acl *ceiling;
 };
 
+/* A new ACL in which each template stands for its own text. The arena is for temporary use. */
+struct acl *acl_filled_literally(struct arena *arena, const struct acl *acl);
 /* The union of the rules that have not expired by now. */
 struct acl *acl_new_at(struct policy *const *policies, size_t n, int64_t now_ns);
 

@@ -4,8 +4,7 @@
 #include <string.h>
 
 #include "base/json.h"
-#include "config/policy_lint.h"
-#include "core/records/mount/mount.h"
+#include "core/engine/request.h"
 #include "core/records/policy/policy_explain.h"
 #include "core/records/policy/policy_private.h"
 
@@ -20,30 +19,6 @@ int policy_draft(struct request *req, const struct policy_record *record, struct
     (*ret_policy)->allows_slashes = record->allows_slashes;
     (*ret_policy)->allows_wildcards = record->allows_wildcards;
     return OK;
-}
-
-static void add_if_visible(struct request *req, const struct mount *mount, const struct acl *viewer, json_t *mounts)
-{
-    if (mount != NULL && acl_touches(viewer, request_whole_path(req, mount->path)))
-        json_object_set_new(mounts, mount->path,
-                            json_pack("{s:s, s:O*}", "type", mount->type, "options", mount->options));
-}
-
-json_t *policy_draft_warnings(struct request *req, const char *text, const struct acl *viewer)
-{
-    json_t *mounts = json_object();
-    request_own(req, mounts);
-    for (size_t i = 0; i < mount_table_count(req->mounts); i++)
-        add_if_visible(req, mount_table_at(req->mounts, i), viewer, mounts);
-    return policy_lint(text, mounts);
-}
-
-const char *policy_path_mistake(struct request *req, const struct acl *viewer)
-{
-    json_t *mounts = json_object();
-    request_own(req, mounts);
-    add_if_visible(req, req->mount, viewer, mounts);
-    return policy_lint_path(&req->arena, req->path, operation_lists(req->operation), mounts);
 }
 
 json_t *policy_draft_access(struct request *req, struct policy *policy, const char *path)
@@ -87,10 +62,7 @@ static int fill_templates(struct request *req, const struct principal *principal
     if (!principal_is_generic(principal))
         return principal->token.entity_id[0] != '\0' ? rights_fill(req, principal->token.entity_id, acl) : OK;
     struct acl *unfilled = *acl;
-    const char **texts = arena_alloc(&req->arena, unfilled->n_templates * sizeof *texts);
-    for (size_t i = 0; i < unfilled->n_templates; i++)
-        texts[i] = unfilled->templates[i].text;
-    *acl = acl_filled(unfilled, texts, NULL);
+    *acl = acl_filled_literally(&req->arena, unfilled);
     acl_unref(unfilled);
     return OK;
 }

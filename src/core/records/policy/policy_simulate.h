@@ -9,12 +9,6 @@
 /* Checks a record as policy_write() does, and parses it for the request's namespace. An empty text has no rules. */
 int policy_draft(struct request *req, const struct policy_record *record, struct policy **ret_policy) MUST_CHECK;
 /*
- * Returns a new array of warnings about rules that no request can match. Considers only mounts that `viewer` may see.
- */
-json_t *policy_draft_warnings(struct request *req, const char *text, const struct acl *viewer);
-/* Runs the same checks on the path of a routed request. Returns what is wrong with the path, or NULL. */
-const char *policy_path_mistake(struct request *req, const struct acl *viewer);
-/*
  * Returns what this policy alone grants at a path in the request's namespace, as a new reference: "capabilities", and
  * "approvals" as from acl_approvals().
  */

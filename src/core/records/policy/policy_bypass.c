@@ -1,0 +1,159 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* policy_bypass.c — the checks of capabilities and of precedence. The matcher says which rule wins. */
+#include <stdarg.h>
+#include <string.h>
+
+#include "base/json.h"
+#include "base/str.h"
+#include "core/records/policy/policy_bypass_private.h"
+
+#define WORK_MAX     20000000
+#define WARNINGS_MAX 100
+
+/* ---- For all checks ---- */
+
+bool linter_may_spend(struct linter *linter, size_t work)
+{
+    linter->work += work + 16;
+    return linter->work <= WORK_MAX && json_array_size(linter->warnings) < WARNINGS_MAX;
+}
+
+const struct acl_rule *linter_winner(struct linter *linter, const char *sample, bool as_list)
+{
+    const struct matcher *matcher = &linter->acl->matcher;
+    bool has_time = linter_may_spend(linter, strlen(sample) * (1 + matcher->n_segments / 4));
+    return has_time ? matcher_find(matcher, sample, as_list) : NULL;
+}
+
+bool linter_is_default(const struct linter *linter, const struct acl_rule *rule)
+{
+    for (size_t i = 0; i < rule->n_grants; i++)
+        if (strcmp(rule->grants[i].policy, linter->search->policy->name) == 0)
+            return false;
+    return true;
+}
+
+void linter_warn(struct linter *linter, const char *fmt, ...)
+{
+    va_list args;
+    va_start(args, fmt);
+    const char *text = arena_vprintf(&linter->arena, fmt, args);
+    va_end(args);
+    if (linter_may_spend(linter, strlen(text)) && !json_list_has(linter->warnings, text))
+        json_array_append_new(linter->warnings, json_string(text));
+}
+
+/* The name of one of the capabilities. */
+static const char *name_of(struct linter *linter, unsigned capabilities)
+{
+    json_t *names = capability_list(capabilities & -capabilities);
+    const char *name = arena_strdup(&linter->arena, json_string_value(json_array_get(names, 0)));
+    json_decref(names);
+    return name;
+}
+
+/* ---- One capability that does the job of another ---- */
+
+void linter_check_equivalent(struct linter *linter, const struct acl_rule *rule, unsigned controlled, unsigned other)
+{
+    if (!(controlled_by(rule) & controlled) || !(granted_freely_by(rule) & other))
+        return;
+    const char *free_name = name_of(linter, granted_freely_by(rule) & other);
+    linter_warn(linter,
+                "The rule for \"%s\" requires approval for %s, but allows %s without. Add \"%s\" to "
+                "controlled_capabilities.",
+                sample_of_rule(&linter->arena, &rule->pattern), name_of(linter, controlled_by(rule) & controlled),
+                free_name, free_name);
+}
+
+static void check_capabilities(struct linter *linter, const struct acl_rule *rule)
+{
+    const char *path = rule->pattern.text;
+    linter_check_equivalent(linter, rule, CAP_UPDATE, CAP_PATCH);
+    linter_check_equivalent(linter, rule, CAP_LIST, CAP_SCAN);
+    if (str_starts_with(path, "sys/") || str_starts_with(path, "identity/")) /* most of these create with update */
+        linter_check_equivalent(linter, rule, CAP_CREATE, CAP_UPDATE);
+}
+
+/* ---- Another rule that wins where both match ---- */
+
+static void check_precedence(struct linter *linter, const struct acl_rule *rule, const struct acl_rule *other)
+{
+    unsigned escaped = controlled_by(rule) & granted_freely_by(other) & ~(unsigned)CAP_SUDO;
+    if (escaped == 0 || linter_is_default(linter, other))
+        return;
+    const char *path = sample_of_rule(&linter->arena, &rule->pattern);
+    const char *other_path = sample_of_rule(&linter->arena, &other->pattern);
+    const char *overlap = sample_narrow(&linter->arena, path, other_path);
+    if (!pattern_matches(&rule->pattern, overlap, false) || !pattern_matches(&other->pattern, overlap, false) ||
+        linter_winner(linter, overlap, false) != other)
+        return;
+    bool is_within = pattern_matches(&rule->pattern, other_path, false);
+    linter_warn(
+        linter, "The rule for \"%s\" allows %s without approval: it %s \"%s\", whose control group does not apply.",
+        other_path, name_of(linter, escaped), is_within ? "is more specific than" : "takes precedence over", path);
+}
+
+static void check_rivals(struct linter *linter, const struct acl_rule *rule)
+{
+    for (size_t i = 0; rule->pattern.kind != RULE_EXACT && i < linter->acl->n_rules; i++) {
+        const struct acl_rule *other = &linter->acl->rules[i];
+        if (!linter_may_spend(linter, rule->pattern.len + other->pattern.len))
+            return;
+        check_precedence(linter, rule, other);
+    }
+}
+
+/* ---- All rules ---- */
+
+static void check_controlled(struct linter *linter, const struct acl_rule *rule)
+{
+    if (controlled_by(rule) == 0)
+        return;
+    check_capabilities(linter, rule);
+    check_rivals(linter, rule);
+    linter_check_second_paths(linter, rule);
+}
+
+/* A denial that closes the second path of a controlled rule is meant for that path alone. */
+static void check_denial(struct linter *linter, const struct acl_rule *rule)
+{
+    if (rule->capabilities == CAP_DENY && !linter->closes_second_path[rule - linter->acl->rules])
+        linter_check_second_paths(linter, rule);
+}
+
+static void check_each(struct linter *linter, void (*check)(struct linter *, const struct acl_rule *), json_t *warnings)
+{
+    linter->warnings = warnings;
+    for (size_t i = 0; i < linter->acl->n_rules; i++) {
+        arena_init(&linter->arena);
+        if (!linter_is_default(linter, &linter->acl->rules[i]))
+            check(linter, &linter->acl->rules[i]);
+        arena_close(&linter->arena);
+    }
+}
+
+/* Templates stay as literal text. */
+static struct acl *acl_of(const struct bypass_search *search, struct arena *arena)
+{
+    struct policy *const policies[] = {search->policy, search->default_policy};
+    struct acl *unfilled = acl_new_at(policies, search->default_policy != NULL ? 2 : 1, search->now_ns);
+    struct acl *acl = acl_filled_literally(arena, unfilled);
+    acl_unref(unfilled);
+    return acl;
+}
+
+void policy_find_bypasses(const struct bypass_search *search, json_t *of_control_groups, json_t *of_denials)
+{
+    struct arena arena;
+    arena_init(&arena);
+    struct acl *acl = acl_of(search, &arena);
+    struct linter linter = {.search = search, .acl = acl};
+    linter.closes_second_path = arena_alloc(&arena, (acl->n_rules + 1) * sizeof(bool));
+    check_each(&linter, check_controlled, of_control_groups);
+    check_each(&linter, check_denial, of_denials);
+    if (linter.work > WORK_MAX)
+        json_array_append_new(of_denials, json_string("The policy is too large to check all of its rules."));
+    acl_unref(acl);
+    arena_close(&arena);
+}

@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* policy_bypass.h — finds what a policy allows although one of its control groups or denials seems to cover it. */
+#ifndef COFFER_CORE_POLICY_BYPASS_H
+#define COFFER_CORE_POLICY_BYPASS_H
+
+#include "core/records/policy/policy.h"
+
+/* A mount's path in its namespace, and its route table. */
+struct mount_routes {
+    const char *path;
+    const struct route *routes;
+};
+
+struct bypass_search {
+    struct policy *policy;         /* parsed without a namespace */
+    struct policy *default_policy; /* which nearly every token has too; or NULL */
+    const struct mount_routes *mounts;
+    size_t n_mounts;
+    int64_t now_ns;
+};
+
+/* Appends warnings to two arrays: the ways around control groups, and those around denials. */
+void policy_find_bypasses(const struct bypass_search *search, json_t *of_control_groups, json_t *of_denials);
+
+#endif
