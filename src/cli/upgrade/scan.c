@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/words.h"
 #include "cli/client/api.h"
 #include "cli/options.h"
 
@@ -70,16 +71,6 @@ const json_t *upgrade_related(const struct upgrade_record *record, const char *p
 }
 
 /* ---- The records of a mount ---- */
-
-static bool has_word(const char *words, const char *word)
-{
-    for (size_t len; *words != '\0'; words += len + (words[len] == ' ')) {
-        len = strcspn(words, " ");
-        if (len == strlen(word) && strncmp(words, word, len) == 0)
-            return true;
-    }
-    return false;
-}
 
 static bool has_path(const struct upgrade_rule *rule, const char *path)
 {

@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "base/words.h"
+
 /* Rows without help only return an error. */
 static bool is_guarded(const struct route *route)
 {
@@ -21,16 +23,6 @@ static bool share_handler(const struct route *a, const struct route *b)
         return false;
     /* The top directory is another one than any subdirectory. */
     return !(operation_lists(a->operation) || operation_lists(b->operation)) || has_capture(a) == has_capture(b);
-}
-
-static bool has_word(const char *words, const char *word)
-{
-    for (size_t len; *words != '\0'; words += len + (words[len] == ' ')) {
-        len = strcspn(words, " ");
-        if (len == strlen(word) && strncmp(words, word, len) == 0)
-            return true;
-    }
-    return false;
 }
 
 /* One write can stand in for another, but a read or a list only for its like. */
