@@ -231,6 +231,15 @@ static void warn_of_mandate(struct request *req, const char *name, bool is_manda
     reply_warn(req, "\"%s\" set to false, but is mandated by backend config. This value will be ignored.", name);
 }
 
+/* Metadata that is written back as it was read, with all its limits, must not begin to destroy versions. */
+static bool sets_max_versions(struct request *req, const struct kv_key *key)
+{
+    bool has_all_limits = field_given(req, "cas_required") && field_given(req, "metadata_cas_required") &&
+                          field_given(req, "delete_version_after");
+    return field_given(req, "max_versions") &&
+           !(has_all_limits && field_int(req, "max_versions", 0) == key->limits.max_versions);
+}
+
 static int change_key(struct request *req, struct kv_key *key, bool is_patch)
 {
     struct kv_limits config, limits = key->limits;
@@ -246,11 +255,8 @@ static int change_key(struct request *req, struct kv_key *key, bool is_patch)
         return rc;
     warn_of_mandate(req, "cas_required", config.cas_required);
     warn_of_mandate(req, "metadata_cas_required", config.metadata_cas_required);
-    /* Metadata that is written back as it was read must not start to destroy versions. */
-    bool is_write_back =
-        limits.max_versions == key->limits.max_versions && json_object_get(req->data, "current_version") != NULL;
+    key->is_limit_strict |= sets_max_versions(req, key);
     key->limits = limits;
-    key->is_limit_strict |= field_given(req, "max_versions") && !is_write_back;
     key->updated_ns = request_time_ns(req);
     key->metadata_version++;
     return kv_event_if_ok(req, kv_key_save(req, key), is_patch ? KV_EVENT_METADATA_PATCH : KV_EVENT_METADATA_WRITE);
