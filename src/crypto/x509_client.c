@@ -4,6 +4,7 @@
 #include <openssl/x509v3.h>
 
 #include "base/err.h"
+#include "crypto/x509_policy.h"
 
 /*
  * If subject and issuer have the same name and no key identifiers tell them apart, OpenSSL treats a certificate as
@@ -61,7 +62,7 @@ static int check_signature(int is_good, X509_STORE_CTX *check)
     return 1;
 }
 
-int x509_client_check(X509_STORE_CTX *check)
+static int verify_chain(X509_STORE_CTX *check)
 {
     X509 *own = X509_STORE_CTX_get0_cert(check), *copy = copy_if_ambiguous(check, own);
     X509_STORE_CTX_set_flags(check, X509_V_FLAG_PARTIAL_CHAIN);
@@ -79,4 +80,10 @@ int x509_client_check(X509_STORE_CTX *check)
         (void)sk_X509_set(chain, 0, own);
     }
     return is_good;
+}
+
+int x509_client_check(X509_STORE_CTX *check)
+{
+    int is_good = verify_chain(check);
+    return is_good == 1 ? x509_policy_check(check) : is_good;
 }

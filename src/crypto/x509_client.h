@@ -6,8 +6,9 @@
 #include <openssl/x509_vfy.h>
 
 /*
- * Like X509_verify_cert(), with two differences: an intermediate CA can be trusted without its root, and a certificate
- * may have the same name as its issuer. Returns 1 if the certificate is valid; otherwise the context has the error.
+ * Like X509_verify_cert(), with three differences: an intermediate CA can be trusted without its root, a certificate
+ * may have the same name as its issuer, and policy constraints are enforced. Returns 1 if the certificate is valid;
+ * otherwise the context has the error.
  */
 int x509_client_check(X509_STORE_CTX *check);
 

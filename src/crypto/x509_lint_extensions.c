@@ -274,7 +274,7 @@ static const struct rule {
     {NID_basic_constraints, 0, lint_basic_constraints},
     {NID_key_usage, 0, lint_key_usage},
     {NID_ext_key_usage, NOT_EMPTY, lint_extended_usage},
-    {NID_certificate_policies, 0, lint_policies},
+    {NID_certificate_policies, NOT_EMPTY, lint_policies},
     {NID_policy_constraints, NOT_EMPTY, lint_policy_constraints},
     {NID_policy_mappings, 0, NULL},
     {NID_inhibit_any_policy, 0, lint_count},

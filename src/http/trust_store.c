@@ -9,6 +9,7 @@
 #include "base/cache.h"
 #include "base/clock.h"
 #include "crypto/pem.h"
+#include "crypto/x509_policy.h"
 #include "http/curl.h"
 #include "http/trust.h"
 
@@ -40,7 +41,8 @@ static bool add_pem(X509_STORE *store, const struct buf *pem)
 static X509_STORE *store_new(const struct buf *pem, const char *dirs)
 {
     X509_STORE *store = must_have(X509_STORE_new());
-    X509_STORE_set_flags(store, X509_V_FLAG_TRUSTED_FIRST | X509_V_FLAG_PARTIAL_CHAIN);
+    X509_STORE_set_flags(store, X509_V_FLAG_TRUSTED_FIRST | X509_V_FLAG_PARTIAL_CHAIN | X509_V_FLAG_POLICY_CHECK);
+    X509_STORE_set_check_policy(store, x509_policy_check);
     bool is_whole = add_pem(store, pem) && (dirs == NULL || X509_STORE_load_path(store, dirs) == 1);
     ERR_clear_error();
     if (is_whole)

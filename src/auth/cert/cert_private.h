@@ -3,8 +3,8 @@
  * cert_private.h — between the files of cert/. Records of a mount:
  *
  *   certs/<name>  an entry: whom it lets in, as clients see it, and the parameters of their tokens
- *   crls/<name>   {"serials": {"<decimal>": {}}}; of one that is fetched also "cdp", as clients see it, and
- *                 "lease" and "number", by which that goes on
+ *   crls/<name>   {"serials": {"<decimal>": {}}, "scope"}: see crl_record.c; of one that is fetched also "cdp", as
+ *                 clients see it, and "lease" and "number", by which that goes on
  *   config        as clients see it
  */
 #ifndef COFFER_AUTH_CERT_CERT_PRIVATE_H
@@ -74,14 +74,22 @@ int cert_crl_list(struct request *req);
 int cert_crl_read(struct request *req);
 int cert_crl_write(struct request *req);
 int cert_crl_delete(struct request *req);
-/* Whether one of them stands on a list. */
-int cert_crl_check(struct request *req, STACK_OF(X509) * chain, bool *ret_is_revoked) MUST_CHECK;
-/* The same for an array of serial numbers, in decimal. */
-int cert_crl_check_serials(struct request *req, const json_t *serials, bool *ret_is_revoked) MUST_CHECK;
-
 const char *cert_crl_path(struct request *req, const char *name);
-/* Of all lists; a new reference. */
-json_t *cert_crl_serials(struct request *req, STACK_OF(X509_CRL) * lists);
+
+/* ---- crl_record.c ---- */
+
+struct cert_id {
+    const char *issuer; /* of cert_issuer_id(); "" matches the lists of all issuers */
+    const char *serial; /* in decimal */
+};
+
+/* Owned by the arena; "" if it cannot be computed. */
+const char *cert_issuer_id(struct request *req, const X509_NAME *name);
+/* Replaces what a record says with the entries of these lists. */
+void cert_crl_fill(struct request *req, STACK_OF(X509_CRL) * lists, json_t *record);
+/* Whether the mount's lists revoke one of these certificates. */
+int cert_crl_check(struct request *req, STACK_OF(X509) * chain, bool *ret_is_revoked) MUST_CHECK;
+int cert_crl_check_ids(struct request *req, const struct cert_id *ids, size_t n, bool *ret_is_revoked) MUST_CHECK;
 
 /* ---- crl_url.c ---- */
 

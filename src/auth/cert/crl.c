@@ -1,10 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * crl.c — what authorities have revoked (RFC 5280, 5), by serial number. A list may have a hundred thousand of them: so
- * it is read as text, which is searched or passed on, and no tree is made of it.
- */
-#include <string.h>
-
+/* crl.c — the routes for certificate revocation lists (RFC 5280, 5). */
 #include "auth/cert/cert_private.h"
 #include "core/engine/room.h"
 #include "core/engine/router.h"
@@ -18,30 +13,6 @@
 const char *cert_crl_path(struct request *req, const char *name)
 {
     return arena_join(&req->arena, "crls/", arena_lower(&req->arena, name), NULL);
-}
-
-/* In decimal; the arena's. */
-static const char *serial_of(struct request *req, const ASN1_INTEGER *serial)
-{
-    BIGNUM *number = ASN1_INTEGER_to_BN(serial, NULL);
-    char *decimal = number != NULL ? BN_bn2dec(number) : NULL;
-    const char *text = arena_strdup(&req->arena, decimal != NULL ? decimal : "");
-    OPENSSL_free(decimal);
-    BN_free(number);
-    return text;
-}
-
-json_t *cert_crl_serials(struct request *req, STACK_OF(X509_CRL) * lists)
-{
-    json_t *serials = json_object();
-    for (int at = 0; at < sk_X509_CRL_num(lists); at++) {
-        STACK_OF(X509_REVOKED) *revoked = X509_CRL_get_REVOKED(sk_X509_CRL_value(lists, at));
-        for (int i = 0; i < sk_X509_REVOKED_num(revoked); i++) {
-            const ASN1_INTEGER *serial = X509_REVOKED_get0_serialNumber(sk_X509_REVOKED_value(revoked, i));
-            json_object_set_new(serials, serial_of(req, serial), json_object());
-        }
-    }
-    return serials;
 }
 
 int cert_crl_list(struct request *req)
@@ -90,7 +61,8 @@ static int store_list(struct request *req)
         return rc;
     if (x509_crls_of_pem(text, &lists, &err) != OK)
         return fail(req, ERR_INVALID, "failed to parse CRL: %s", err_text(&err));
-    json_t *list = json_pack("{s:o}", "serials", cert_crl_serials(req, lists));
+    json_t *list = json_object();
+    cert_crl_fill(req, lists, list);
     sk_X509_CRL_pop_free(lists, X509_CRL_free);
     return mount_put_new(req, cert_crl_path(req, capture(req, "name")), list);
 }
@@ -121,45 +93,4 @@ int cert_crl_write(struct request *req)
 {
     int rc = store_list(req);
     return rc == OK ? exempt_if_small(req) : rc;
-}
-
-/* Whether the record has one of their numbers: in quotes, as no other number is. */
-static bool has_one_of(struct request *req, const struct buf *list, const json_t *serials)
-{
-    bool has = false;
-    for (size_t i = 0; !has && i < json_array_size(serials); i++) {
-        const char *quoted = arena_join(&req->arena, "\"", json_string_value(json_array_get(serials, i)), "\"", NULL);
-        has = has || memmem(list->data, list->len, quoted, strlen(quoted)) != NULL;
-    }
-    return has;
-}
-
-int cert_crl_check_serials(struct request *req, const json_t *serials, bool *ret_is_revoked)
-{
-    json_t *names, *name;
-    size_t at;
-    int rc = mount_list(req, "crls/", &names);
-    if (rc != OK)
-        return rc;
-    request_own(req, names);
-    *ret_is_revoked = false;
-    json_array_foreach(names, at, name)
-    {
-        struct buf list = BUF_INIT;
-        rc = mount_get_text(req, cert_crl_path(req, json_string_value(name)), &list);
-        *ret_is_revoked = *ret_is_revoked || (rc == OK && has_one_of(req, &list, serials));
-        buf_close(&list);
-        if (rc != OK)
-            return rc;
-    }
-    return OK;
-}
-
-int cert_crl_check(struct request *req, STACK_OF(X509) * chain, bool *ret_is_revoked)
-{
-    json_t *serials = json_array();
-    request_own(req, serials);
-    for (int i = 0; i < sk_X509_num(chain); i++)
-        json_array_append_new(serials, json_string(serial_of(req, X509_get0_serialNumber(sk_X509_value(chain, i)))));
-    return cert_crl_check_serials(req, serials, ret_is_revoked);
 }

@@ -124,7 +124,7 @@ static int fill(struct request *req, const char *url, json_t *record, int64_t *r
         int64_t end_s = end_of(lists);
         json_t *until = end_s != 0 ? text_time(clock_ns_of_s(end_s)) : json_string("0001-01-01T00:00:00Z");
         json_object_set_new(record, "cdp", json_pack("{s:s, s:o}", "url", url, "valid_until", until));
-        json_object_set_new(record, "serials", cert_crl_serials(req, lists));
+        cert_crl_fill(req, lists, record);
         *ret_next_in_s = next_in_s(req, end_s);
     }
     sk_X509_CRL_pop_free(lists, X509_CRL_free);

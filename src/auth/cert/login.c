@@ -127,6 +127,8 @@ static void grant(struct request *req, const char *name, const json_t *entry, co
         req->auth.alias_metadata = json_incref(metadata);
     req->auth.internal = json_pack("{s:s, s:s, s:o}", "name", name, "key", key_hash(req, certificate), "policies",
                                    token_params_policies(entry));
+    json_object_set_new(req->auth.internal, "issuer",
+                        json_string(cert_issuer_id(req, X509_get_issuer_name(certificate))));
     if (json_flag(config, "disable_binding", false)) /* its renewals will bring no certificate */
         json_object_set_new(req->auth.internal, "client",
                             json_pack("{s:s, s:I}", "shown", client->shown, "at", (json_int_t)client->shown_s));
@@ -237,9 +239,8 @@ static int check_policies(struct request *req, const json_t *data, const json_t 
 static int check_without_client(struct request *req, const json_t *data, const json_t *entry, const json_t *metadata)
 {
     bool is_revoked;
-    json_t *serials = json_pack("[s]", json_str(metadata, "serial_number", "unknown"));
-    request_own(req, serials);
-    int rc = cert_crl_check_serials(req, serials, &is_revoked);
+    const struct cert_id id = {json_str(data, "issuer", ""), json_str(metadata, "serial_number", "unknown")};
+    int rc = cert_crl_check_ids(req, &id, 1, &is_revoked);
     if (rc == OK)
         rc = is_revoked ? fail(req, ERR_INVALID, "the certificate is revoked") : check_policies(req, data, entry);
     return rc == OK ? ERR_BUSY : rc;

@@ -154,6 +154,18 @@ static int lint(struct request *req, const X509 *certificate, bool is_by_role)
     return OK;
 }
 
+/* Without a subject, the alternative names must be there, and be critical (RFC 5280, 4.2.1.6). Java insists on it. */
+static int require_name(struct request *req, X509 *certificate)
+{
+    if (X509_NAME_entry_count(X509_get_subject_name(certificate)) > 0)
+        return OK;
+    int at = X509_get_ext_by_NID(certificate, NID_subject_alt_name, -1);
+    if (at < 0)
+        return fail(req, ERR_INVALID, "a certificate needs a subject, such as a common name, or an alternative name");
+    X509_EXTENSION_set_critical(X509_get_ext(certificate, at), 1);
+    return OK;
+}
+
 static int check_and_sign(struct request *req, X509 *certificate, bool is_by_role, EVP_MD_CTX *context)
 {
     for (int i = 0; i < X509_get_ext_count(certificate); i++) { /* one that was copied may have this flag in BER */
@@ -161,6 +173,8 @@ static int check_and_sign(struct request *req, X509 *certificate, bool is_by_rol
         X509_EXTENSION_set_critical(extension, X509_EXTENSION_get_critical(extension));
     }
     int rc = lint(req, certificate, is_by_role);
+    if (rc == OK)
+        rc = require_name(req, certificate);
     if (rc != OK)
         return rc;
     return X509_sign_ctx(certificate, context) > 0 ? OK : failed(req, "unable to sign certificate");

@@ -222,9 +222,8 @@ static bool put_names(const struct order *order, X509 *certificate)
 {
     if (order->copies_csr)
         return true;
-    bool is_nameless = X509_NAME_entry_count(X509_get_subject_name(certificate)) == 0;
     GENERAL_NAMES *names = names_of_order(order);
-    bool is_put = sk_GENERAL_NAME_num(names) == 0 || put(certificate, NID_subject_alt_name, names, is_nameless);
+    bool is_put = sk_GENERAL_NAME_num(names) == 0 || put(certificate, NID_subject_alt_name, names, false);
     GENERAL_NAMES_free(names);
     return is_put;
 }
@@ -291,6 +290,20 @@ static bool put_issuer(const struct ca *ca, const json_t *urls, X509 *certificat
 
 /* ---- All of them ---- */
 
+/* RFC 5280 requires at least one element in each of these lists. An empty one says nothing, so it is left out. */
+static void drop_empty_lists(X509 *certificate)
+{
+    static const int nids[] = {NID_certificate_policies, NID_policy_mappings,         NID_subject_alt_name,
+                               NID_issuer_alt_name,      NID_info_access,             NID_sinfo_access,
+                               NID_freshest_crl,         NID_crl_distribution_points};
+    for (size_t i = 0; i < sizeof nids / sizeof nids[0]; i++) {
+        int at = X509_get_ext_by_NID(certificate, nids[i], -1);
+        const ASN1_OCTET_STRING *value = at >= 0 ? X509_EXTENSION_get_data(X509_get_ext(certificate, at)) : NULL;
+        if (value != NULL && ASN1_STRING_length(value) == 2 && memcmp(ASN1_STRING_get0_data(value), "\x30\x00", 2) == 0)
+            X509_EXTENSION_free(X509_delete_ext(certificate, at));
+    }
+}
+
 /* But for what says whether it is an authority: that is not the CSR's to say. */
 static bool copy_from_csr(const struct order *order, X509 *certificate)
 {
@@ -303,6 +316,7 @@ static bool copy_from_csr(const struct order *order, X509 *certificate)
             is_copied = is_copied && X509_add_ext(certificate, extension, -1) == 1;
     }
     sk_X509_EXTENSION_pop_free(extensions, X509_EXTENSION_free);
+    drop_empty_lists(certificate);
     return is_copied;
 }
 
@@ -321,6 +335,7 @@ bool extensions_put_issuer(const struct ca *ca, const json_t *urls, X509 *certif
                                NID_freshest_crl};
     for (size_t i = 0; i < sizeof nids / sizeof nids[0]; i++)
         X509_EXTENSION_free(X509_delete_ext(certificate, X509_get_ext_by_NID(certificate, nids[i], -1)));
+    drop_empty_lists(certificate);
     return put_own_id(NULL, certificate) && put_issuer(ca, urls, certificate);
 }
 

@@ -3,13 +3,14 @@
 import concurrent.futures
 import datetime
 import hashlib
+import pathlib
 import time
 import types
 
 import pytest
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
-from cryptography.hazmat.primitives.asymmetric import ec
+from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from cryptography.x509.oid import NameOID
 
 from lib import addresses
@@ -80,23 +81,31 @@ def test_certbot_gets_a_certificate_for_all_hosts_of_a_domain_by_the_dns(server,
     assert names_in((tmp_path / "c/live/example.test/cert.pem").read_bytes()) == ["*.example.test"]
 
 
-def test_a_host_proves_itself_in_the_handshake_of_tls(pki, account, tmp_path):
-    order, challenges = account.order("tls.example.test")
-    proof = hashlib.sha256(f"{challenges['tls-alpn-01']['token']}.{account.thumbprint}".encode()).digest()
-    key, now = ec.generate_private_key(ec.SECP256R1()), datetime.datetime.now(datetime.timezone.utc)
-    name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "x")])
+def write_alpn_certificate(pem: pathlib.Path, key: ec.EllipticCurvePrivateKey | rsa.RSAPrivateKey, answer: bytes) -> x509.Certificate:
+    now, name = datetime.datetime.now(datetime.timezone.utc), x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "x")])
     certificate = x509.CertificateBuilder().subject_name(name).issuer_name(name).public_key(key.public_key()).serial_number(1) \
         .not_valid_before(now).not_valid_after(now + datetime.timedelta(days=1)) \
         .add_extension(x509.SubjectAlternativeName([x509.DNSName("tls.example.test")]), critical=False) \
-        .add_extension(x509.UnrecognizedExtension(ACME_IDENTIFIER, b"\x04\x20" + proof), critical=True).sign(key, hashes.SHA256())
-    pem = tmp_path / "proof.pem"
+        .add_extension(x509.UnrecognizedExtension(ACME_IDENTIFIER, b"\x04\x20" + hashlib.sha256(answer).digest()), critical=True).sign(key, hashes.SHA256())
     pem.write_bytes(certificate.public_bytes(serialization.Encoding.PEM) + key.private_bytes(
         serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()))
-    context = server_tls(pem)
+    return certificate
+
+
+@pytest.mark.parametrize("proving", ["ec", "rsa", "neither"])
+def test_a_host_with_two_key_types_proves_itself_in_the_handshake_of_tls_with_either(pki, account, tmp_path, proving):
+    order, challenges = account.order("tls.example.test")
+    challenge, keys = challenges["tls-alpn-01"], {"ec": ec.generate_private_key(ec.SECP256R1()), "rsa": rsa.generate_private_key(65537, 2048)}
+    made = {kind: write_alpn_certificate(tmp_path / kind, key, account.answer_to(challenge) if kind == proving else b"") for kind, key in keys.items()}
+    context = server_tls(tmp_path / "ec")
+    context.load_cert_chain(tmp_path / "rsa")
     context.set_alpn_protocols(["acme-tls/1"])
     with Service(host=ADDRESS, port=443, tls=context):
-        assert account.post(challenges["tls-alpn-01"]["url"], {}).json()["status"] == "valid"
-    assert account.post(order["url"]).json()["status"] == "ready"
+        answer = account.post(challenge["url"], {}).json()
+    if proving == "neither":
+        assert f"acmeIdentifier (SHA-256 fingerprint {made['ec'].fingerprint(hashes.SHA256()).hex()})" in answer["error"]["detail"]
+    else:
+        assert (answer["status"], account.post(order["url"]).json()["status"]) == ("valid", "ready")
 
 
 def test_a_host_is_found_though_its_first_address_does_not_answer(pki, account):

@@ -220,3 +220,19 @@ def test_an_odd_ca_and_odd_roles_of_an_earlier_release_go_on_issuing(nodes: Any)
         assert "cannot parse" in str(issue(node.root, field).ok(200).json["warnings"])
         issue(node.root, field, uri_sans="https://a..b/x").refused(400, "a..b")
         node.root.write("pki/roles/new", **{field: value}).refused(400, "could not parse")
+
+
+def test_a_certificate_without_a_subject_has_critical_alternative_names_or_is_refused(ca: Client) -> None:
+    names = seq(oid("551d11"), der(4, seq(der(0x82, b"a.example.com"))))
+    for subject, is_critical in (seq(), True), (PLAIN_SUBJECT, False):
+        assert parsed(verbatim(ca, subject, names)).extensions.get_extension_for_class(x509.SubjectAlternativeName).critical == is_critical
+    for no_names in b"", seq(oid("551d11"), der(4, seq())):
+        verbatim(ca, seq(), no_names).refused(400, "needs a subject")
+    ca.write("pki/roles/nameless", **OPEN_ROLE, require_cn=False).ok(200)
+    ca.write("pki/issue/nameless").refused(400, "needs a subject")
+    assert parsed(ca.write("pki/issue/nameless", ip_sans="192.0.2.1")).extensions.get_extension_for_class(x509.SubjectAlternativeName).critical
+
+
+def test_the_empty_lists_of_a_csr_are_left_out(ca: Client) -> None:
+    for kind in "551d20", "551d21", "551d11", "551d12", "551d1f", "551d2e", "2b06010505070101", "2b0601050507010b":
+        assert oid(kind) not in parsed(verbatim(ca, extensions=seq(oid(kind), der(4, seq())))).tbs_certificate_bytes

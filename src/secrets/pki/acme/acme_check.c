@@ -8,6 +8,7 @@
  */
 #include <curl/curl.h>
 #include <netdb.h>
+#include <openssl/err.h>
 #include <openssl/sha.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
@@ -291,6 +292,9 @@ static bool look_dns(struct looker *looker)
 
 /* ---- tls-alpn-01 ---- */
 
+#define ALPN           "acme-tls/1"
+#define RSA_SIGNATURES "RSA-PSS+SHA256:RSA-PSS+SHA384:RSA+SHA256:RSA+SHA384"
+
 /* The extension that only this protocol has: an OCTET STRING of the hash in it (RFC 8737, 3). */
 static bool has_hash(X509 *certificate, const char *answer)
 {
@@ -319,42 +323,84 @@ static int connect_to(const struct acme_address *to)
     return -1;
 }
 
-static bool shake_hands(struct looker *looker, int fd)
+/* Returns what is wrong with the server's answer, or NULL. */
+static const char *find_fault(const struct acme_check *check, const SSL *ssl, X509 *certificate)
 {
-    static const unsigned char protocol[] = "\x0a"
-                                            "acme-tls/1";
-    const char *name = looker->check->name;
     const unsigned char *chosen;
     unsigned chosen_len;
-    SSL_CTX *ctx = SSL_CTX_new(TLS_client_method());
-    SSL *ssl = ctx != NULL ? SSL_new(ctx) : NULL;
-    bool is_there = ssl != NULL && SSL_set_alpn_protos(ssl, protocol, sizeof protocol - 1) == 0 &&
-                    SSL_set_tlsext_host_name(ssl, name) == 1 && SSL_set_fd(ssl, fd) == 1 && SSL_connect(ssl) == 1;
-    X509 *certificate = is_there ? SSL_get1_peer_certificate(ssl) : NULL;
-    if (is_there)
-        SSL_get0_alpn_selected(ssl, &chosen, &chosen_len);
-    is_there = certificate != NULL && chosen_len == sizeof protocol - 2 &&
-               memcmp(chosen, protocol + 1, chosen_len) == 0 && has_hash(certificate, looker->check->answer) &&
-               (X509_check_host(certificate, name, 0, 0, NULL) == 1 || X509_check_ip_asc(certificate, name, 0) == 1);
-    X509_free(certificate);
-    SSL_free(ssl);
-    SSL_CTX_free(ctx);
-    return is_there || not_found(looker, "port 443 does not respond to acme-tls/1 with the expected certificate");
+    SSL_get0_alpn_selected(ssl, &chosen, &chosen_len);
+    if (chosen_len != strlen(ALPN) || memcmp(chosen, ALPN, chosen_len) != 0)
+        return "the protocol was not negotiated";
+    if (X509_check_host(certificate, check->name, 0, 0, NULL) != 1 &&
+        X509_check_ip_asc(certificate, check->name, 0) != 1)
+        return "the certificate is for another name";
+    return has_hash(certificate, check->answer) ? NULL : "the certificate lacks this challenge's critical acmeIdentifier";
 }
 
+/* Names the certificate by its fingerprint. Its subject would tell an unauthenticated client about internal hosts. */
+static const char *describe_fault(struct arena *arena, const char *fault, X509 *certificate)
+{
+    unsigned char hash[SHA256_DIGEST_LENGTH] = {0};
+    char hex[2 * sizeof hash + 1];
+    (void)X509_digest(certificate, EVP_sha256(), hash, NULL);
+    hex_encode(hash, sizeof hash, hex);
+    return arena_printf(arena, "%s (SHA-256 fingerprint %s)", fault, hex);
+}
+
+struct handshake {
+    const char *signatures; /* in: the algorithms to offer; NULL for all */
+    const char *fault;      /* out: NULL if the proof is there */
+    bool has_other_key;     /* out: a certificate came, and its key is not RSA */
+};
+
+static void shake_hands(const struct looker *looker, int fd, struct handshake *handshake)
+{
+    static const unsigned char protocols[] = "\x0a" ALPN;
+    SSL_CTX *ctx = SSL_CTX_new(TLS_client_method());
+    SSL *ssl = ctx != NULL ? SSL_new(ctx) : NULL;
+    bool is_connected = ssl != NULL && SSL_set_alpn_protos(ssl, protocols, sizeof protocols - 1) == 0 &&
+                        (handshake->signatures == NULL || SSL_set1_sigalgs_list(ssl, handshake->signatures) == 1) &&
+                        SSL_set_tlsext_host_name(ssl, looker->check->name) == 1 && SSL_set_fd(ssl, fd) == 1 &&
+                        SSL_connect(ssl) == 1;
+    X509 *certificate = is_connected ? SSL_get0_peer_certificate(ssl) : NULL;
+    handshake->fault = certificate != NULL ? find_fault(looker->check, ssl, certificate) : "the TLS handshake failed";
+    if (certificate != NULL && handshake->fault != NULL) {
+        handshake->fault = describe_fault(looker->arena, handshake->fault, certificate);
+        handshake->has_other_key = !EVP_PKEY_is_a(X509_get0_pubkey(certificate), "RSA");
+    }
+    SSL_free(ssl);
+    SSL_CTX_free(ctx);
+    ERR_clear_error();
+}
+
+/* Returns false if the address cannot be reached. */
+static bool try_address(const struct looker *looker, const struct acme_address *address, struct handshake *handshake)
+{
+    int fd = connect_to(address);
+    if (fd < 0)
+        return false;
+    shake_hands(looker, fd, handshake);
+    close(fd);
+    return true;
+}
+
+/* With two key types, Apache's mod_md puts the proof only into its RSA certificate, but OpenSSL prefers ECDSA. */
 static bool look_tls(struct looker *looker)
 {
+    struct handshake any = {0}, rsa = {.signatures = RSA_SIGNATURES};
     struct acme_addresses found;
-    int fd = -1;
+    size_t i = 0;
     if (!find_addresses(looker, looker->check->name, "443", &found))
         return false;
-    for (size_t i = 0; i < found.n && fd < 0; i++)
-        fd = connect_to(&found.list[i]);
-    if (fd < 0)
+    while (i < found.n && !try_address(looker, &found.list[i], &any))
+        i++;
+    if (i == found.n)
         return not_found(looker, "port 443 cannot be reached");
-    bool is_there = shake_hands(looker, fd);
-    close(fd);
-    return is_there;
+    if (any.fault == NULL || (any.has_other_key && try_address(looker, &found.list[i], &rsa) && rsa.fault == NULL))
+        return true;
+    return not_found(looker, arena_join(looker->arena,
+                                        "port 443 does not respond to " ALPN " with the expected certificate: ",
+                                        any.fault, NULL));
 }
 
 bool acme_check(struct arena *arena, const struct acme_check *check, struct acme_failure *ret_failure)
