@@ -158,9 +158,10 @@ const struct upgrade_rule upgrade_engine_rules[] = {
      .page = "using/auth/cert.md"},
     {.id = "cert-crl-issuer",
      .from = UP_TO_0C1B5559,
-     .change = "A CRL that is written or fetched after the upgrade revokes only the certificates of its own issuer. It "
-               "used to refuse its serial numbers from every CA. A delta CRL's `removeFromCRL` lifts a hold; it counted "
-               "as a revocation.",
+     .change =
+         "A CRL that is written or fetched after the upgrade revokes only the certificates of its own issuer. It "
+         "used to refuse its serial numbers from every CA. A delta CRL's `removeFromCRL` lifts a hold; it counted "
+         "as a revocation.",
      .advice = "If a list blocks certificates of another CA, put them on a list with that CA's name.",
      .page = "using/auth/cert.md#revoked-certificates",
      .mount = "auth/cert",
