@@ -53,9 +53,6 @@ DIFFERENCES = [
                "A role that does not check host names accepts empty labels too."),
     Difference(pki.Domains, "less", lambda request, csr, **_: has(r'\*\.localhost"', request, csr),
                "*.localhost needs allow_subdomains, like any other name below localhost."),
-    Difference(pki.Domains, "less", lambda role, request, csr, **_: role.get("require_cn") is False and "common_name" not in request and
-               not (role.get("use_csr_common_name", True) and (csr or {}).get("common_name")),
-               "A certificate needs a subject or an alternative name (RFC 5280, 4.2.1.6)."),
     Difference(pki.OtherNames, "less", lambda role, request, **_: "user_ids" in request and has("ANN", role, request),
                "User IDs are case-sensitive."),
     *(Difference(pki.Validity, direction, lambda role, request, verb, **_: verb != "issue" and "not_before" in role | request,

@@ -170,7 +170,6 @@ class Domains(Pki):
         sans |= set(csr.get("alt_names", [])) if by_csr else set()
         for one in sans:
             require(allows_name(role, domains, one), one)
-        require(name or sans, "no name at all")
         return sans | ({name} if name else set())
 
     def run(self, role: Body, entity: Body, request: Body, csr: Body | None) -> Grant:

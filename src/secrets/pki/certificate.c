@@ -154,16 +154,19 @@ static int lint(struct request *req, const X509 *certificate, bool is_by_role)
     return OK;
 }
 
-/* Without a subject, the alternative names must be there, and be critical (RFC 5280, 4.2.1.6). Java insists on it. */
-static int require_name(struct request *req, X509 *certificate)
+/*
+ * Without a subject, the alternative names must be there, and be critical (RFC 5280, 4.2.1.6). A certificate without
+ * any name is still signed, because programs use one just to carry a key, such as that of a transit CSR.
+ */
+static void check_names(struct request *req, X509 *certificate)
 {
     if (X509_NAME_entry_count(X509_get_subject_name(certificate)) > 0)
-        return OK;
+        return;
     int at = X509_get_ext_by_NID(certificate, NID_subject_alt_name, -1);
-    if (at < 0)
-        return fail(req, ERR_INVALID, "a certificate needs a subject, such as a common name, or an alternative name");
-    X509_EXTENSION_set_critical(X509_get_ext(certificate, at), 1);
-    return OK;
+    if (at >= 0)
+        X509_EXTENSION_set_critical(X509_get_ext(certificate, at), 1);
+    else
+        reply_warn(req, "the certificate has neither a subject nor an alternative name, so Java cannot parse it");
 }
 
 static int check_and_sign(struct request *req, X509 *certificate, bool is_by_role, EVP_MD_CTX *context)
@@ -173,10 +176,9 @@ static int check_and_sign(struct request *req, X509 *certificate, bool is_by_rol
         X509_EXTENSION_set_critical(extension, X509_EXTENSION_get_critical(extension));
     }
     int rc = lint(req, certificate, is_by_role);
-    if (rc == OK)
-        rc = require_name(req, certificate);
     if (rc != OK)
         return rc;
+    check_names(req, certificate);
     return X509_sign_ctx(certificate, context) > 0 ? OK : failed(req, "unable to sign certificate");
 }
 

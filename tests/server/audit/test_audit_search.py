@@ -9,6 +9,7 @@ import os
 import pathlib
 import re
 import subprocess
+import time
 import uuid
 from typing import Any
 
@@ -547,13 +548,14 @@ def test_the_reads_of_a_login_with_their_secret_id_are_listed(scene: Scene) -> N
     assert scene.paths(f"-entity={scene.entity}", f"-path={scene.kv}") == ["data/hers"]
 
 
-def test_an_ssh_certificate_is_listed_with_its_serial_number_if_that_is_logged(scene: Scene) -> None:
+def test_an_ssh_certificate_is_listed_with_its_end_and_with_its_serial_number_if_that_is_logged(scene: Scene) -> None:
     mount = f"{scene.kv}-ssh"
     scene.admin.write(f"sys/mounts/{mount}", type="ssh", config={"audit_non_hmac_response_keys": ["serial_number"]}).ok()
     key = scene.admin.write(f"{mount}/config/ca", key_type="ed25519").data["public_key"]
     scene.admin.write(f"{mount}/roles/r", key_type="ca", allow_user_certificates=True, allowed_users="*").ok()
-    serial = scene.alice.write(f"{mount}/sign/r", public_key=key, valid_principals="alice").ok(200).data["serial_number"]
-    assert serial in scene.run(f"-entity={scene.entity}", "-to-rotate", scene.node.audit_file).stdout
+    signed = scene.alice.write(f"{mount}/sign/r", public_key=key, valid_principals="alice").ok(200).data
+    end = time.strftime("%FT%TZ", time.gmtime(signed["expiration"]))
+    assert re.search(f"{signed['serial_number']}.*, expires {end}", scene.run(f"-entity={scene.entity}", "-to-rotate", scene.node.audit_file).stdout)
 
 
 def test_a_search_names_the_nodes_that_it_saw_and_claims_nothing_beyond_its_period(scene: Scene) -> None:

@@ -169,12 +169,8 @@ def test_a_list_of_0c1b5559_counts_for_all_issuers_until_it_is_written_again(nod
     a, b = mount.trust("a"), mount.trust("b")
     clients = [ca.issue("shop", serial=2) for ca in (a, b)]
     mount.upload("list", a.list_of(clients[0]))
-    mount.node.root.write("sys/mounts/pki", type="pki").ok()
-    for role, fields in {"nameless": {"require_cn": False}, "named": {"require_cn": False, "ou": "IT"}, "usual": {}}.items():
-        mount.node.root.write(f"pki/roles/{role}", **fields).ok()
     check = mount.node.cli("operator", "upgrade-check", "-all", "-format=json", token=mount.node.root.token, binary=mount.node.default_binary()).stdout
-    assert all(text in check for text in ("cert-crl-issuer", "crls/list", "x509-policy-constraints", "cert-revoked-entity", "roles/nameless"))
-    assert "roles/named" not in check and "roles/usual" not in check
+    assert all(text in check for text in ("cert-crl-issuer", "crls/list", "x509-policy-constraints", "cert-revoked-entity"))
     mount.node.upgrade()
     assert [mount.admits(client) for client in clients] == [False, False]
     wait_for("the format is raised", lambda: mount.upload("list", a.list_of(clients[0])) or mount.admits(clients[1]))

@@ -260,6 +260,21 @@ def test_the_audit_report_counts_revoked_certificates_and_lists_id_tokens(node: 
     assert re.search(r"id_token, expires within the client's id_token_ttl(?s:.*)issue/own .*Z, 1 revoked", team.cli(*search, log))
 
 
+def test_a_restore_warns_that_it_undoes_revocations_and_its_advice_repeats_them(node: Node, tmp_path: pathlib.Path) -> None:
+    team = Team(node.ready(), "team", tmp_path)
+    older = team.issue("stored")
+    assert node.cli("operator", "raft", "snapshot", "save", tmp_path / "snap", token=node.root.token).returncode == 0
+    newer = team.issue("stored")
+    team.revoke("-created")
+    assert "are off their CRL" in node.cli("operator", "raft", "snapshot", "restore", tmp_path / "snap", token=node.root.token).stderr
+    wait_for("the CRL is served", lambda: team.admin.read("pki/crl").status == 200)
+    assert not team.is_listed(older) and not team.is_listed(newer)
+    team.admin.write("pki/revoke", serial_number=older.serial).ok(200)
+    team.admin.write("pki/revoke", serial_number=newer.serial).refused(400, "not found")
+    team.admin.write("pki/revoke", certificate=newer.identity.pem).ok(200)
+    assert team.is_listed(older) and team.is_listed(newer)
+
+
 # ---- ACME ----
 
 def bind(account: Account, binding: dict[str, str]) -> requests.Response:

@@ -2,16 +2,6 @@
 /* engines.c — upgrade rules for other secrets engines, and for leases, settings, plugins and events. */
 #include "cli/upgrade/detect.h"
 
-static bool detect_nameless_role(const struct upgrade_record *record)
-{
-    static const char *const parts[] = {"ou",       "organization",   "country",    "locality",
-                                        "province", "street_address", "postal_code"};
-    for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++)
-        if (json_array_size(json_list_at(record->data, parts[i])) > 0)
-            return false;
-    return !json_flag(record->data, "require_cn", true);
-}
-
 const struct upgrade_rule upgrade_engine_rules[] = {
     {.id = "lease-revoke-prefix",
      .from = UP_TO_A75B8110,
@@ -166,15 +156,10 @@ const struct upgrade_rule upgrade_engine_rules[] = {
      .page = "using/auth/cert.md#revoked-certificates",
      .mount = "auth/cert",
      .path = "crls/"},
-    {.id = "pki-nameless",
+    {.id = "pki-csr-extensions",
      .from = UP_TO_0C1B5559,
-     .change = "A certificate with neither a subject nor an alternative name gets 400, also from `sign-verbatim`: Java "
-               "cannot parse it. Without a subject, a CSR's alternative names are marked critical. A CSR's empty "
-               "lists, such as of policies, are left out.",
-     .advice = "Request a name, or give the role a part of a subject, such as `organization`.",
-     .mount = "pki",
-     .path = "roles/",
-     .affects = detect_nameless_role},
+     .change = "If a CSR that is signed verbatim has no subject, its alternative names are marked critical. Its empty "
+               "lists, such as of policies, are left out. A certificate without any name comes with a warning."},
     {.id = "pki-acme-creator",
      .from = UP_TO_0C1B5559,
      .change = "`entity revoke -created` also revokes the ACME bindings that the entity creates after the upgrade, "
