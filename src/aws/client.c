@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include <assert.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -6,7 +7,7 @@
 #include <sys/param.h>
 
 #include "aws/client_private.h"
-#include "aws/keys.h"
+#include "aws/identity.h"
 #include "base/clock.h"
 #include "base/job.h"
 #include "base/wait.h"
@@ -61,7 +62,7 @@ static int watch(void *arg, curl_off_t down_total, curl_off_t down, curl_off_t u
 
 static CURL *handle_new(struct aws_client *client, struct host_access host)
 {
-    CURL *curl = curl_call_new(host, client->iam.url, CONNECT_MS_MAX, AWS_CALL_MS_MAX, &client->answer);
+    CURL *curl = aws_curl_new(host, client->iam.url, CONNECT_MS_MAX, AWS_CALL_MS_MAX, &client->answer);
     curl_easy_setopt(curl, CURLOPT_NOPROGRESS, 0L);
     curl_easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, watch);
     curl_easy_setopt(curl, CURLOPT_XFERINFODATA, client);
@@ -71,18 +72,11 @@ static CURL *handle_new(struct aws_client *client, struct host_access host)
 void aws_client_set_keys(struct aws_client *client, const char *access_key, const char *secret_key, const char *token)
 {
     struct curl_slist *former = client->headers;
-    struct buf header = BUF_INIT;
     client->headers = curl_slist_append(NULL, "Content-Type: application/x-www-form-urlencoded; charset=utf-8");
-    if (token[0] != '\0') {
-        buf_printf(&header, "X-Amz-Security-Token: %s", token);
-        client->headers = curl_slist_append(client->headers, buf_str(&header));
-    }
+    /* send_once() replaces the target with that of each call. */
+    aws_sign(client->curl, &client->iam, &(struct aws_keys){access_key, secret_key, token, 0}, &client->headers);
     curl_easy_setopt(client->curl, CURLOPT_HTTPHEADER, client->headers);
-    bool has_key = access_key[0] != '\0'; /* an empty name is a name, too, and would be sent */
-    curl_easy_setopt(client->curl, CURLOPT_USERNAME, has_key ? access_key : NULL);
-    curl_easy_setopt(client->curl, CURLOPT_PASSWORD, has_key ? secret_key : NULL);
     curl_slist_free_all(former);
-    buf_close(&header);
     buf_clear(&client->access_key);
     buf_puts(&client->access_key, access_key);
     client->is_temporary = token[0] != '\0';
@@ -130,17 +124,12 @@ static int set_keys(struct aws_client *client, const struct aws_account *account
 {
     struct aws_keys keys = {.access_key = "", .secret_key = "", .token = ""};
     struct arena arena;
-    int rc = OK;
     arena_init(&arena);
-    if (!account->is_unsigned) {
-        keys.access_key = account->access_key;
-        keys.secret_key = account->secret_key;
-        keys.token = account->session_token != NULL ? account->session_token : "";
-        rc = aws_keys_are_whole(&keys) ? OK : aws_keys_find(&arena, &keys, err);
-    }
+    int rc = account->is_unsigned ? OK : aws_account_keys(&arena, account, NULL, &keys, err);
     if (rc == OK)
         aws_client_set_keys(client, keys.access_key, keys.secret_key, keys.token);
-    aws_client_on_refused_key(client, keys.end_s != 0 ? refresh_own_session : account->refresh, account->key_source);
+    bool is_own_session = keys.end_s != 0 && account->identity == NULL;
+    aws_client_on_refused_key(client, is_own_session ? refresh_own_session : account->refresh, account->key_source);
     arena_close(&arena);
     return rc;
 }
@@ -373,6 +362,7 @@ int aws_call(struct aws_client *client, enum aws_service service, const char *ac
     static const char *const versions[] = {
         [AWS_IAM] = "2010-05-08", [AWS_STS] = "2011-06-15", [AWS_EC2] = "2016-11-15"};
     struct buf body = BUF_INIT;
+    assert(service <= AWS_EC2);
     *ret = (struct aws_answer){0};
     buf_printf(&body, "Action=%s&Version=%s", action, versions[service]);
     if (params != NULL && params->form.len > 0)

@@ -5,7 +5,6 @@
 
 #include "aws/client.h"
 #include "aws/keys_private.h"
-#include "aws/metadata.h"
 
 #define PAGE      "50" /* instances; each takes about 10 KB, and a response is limited to AWS_XML_MAX bytes */
 #define PAGES_MAX 100
@@ -27,10 +26,7 @@ static const char *path_of(const char *addr_type)
  */
 static int find_region(struct arena *arena, const char **ret_region, struct err *err)
 {
-    const char *pass = aws_instance_pass(arena);
-    if (pass != NULL && aws_ask_instance(arena, pass, "placement/region", ret_region, NULL) == OK)
-        return OK;
-    *ret_region = aws_env(arena, "AWS_REGION", "AWS_DEFAULT_REGION");
+    *ret_region = aws_first_set(aws_instance_region(arena), aws_region_from_env(arena));
     if ((*ret_region)[0] != '\0')
         return OK;
     return err_set(err, ERR_INVALID,

@@ -7,13 +7,16 @@
  * …/sts.html
  */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "aws/client_private.h"
 #include "aws/partition.h"
 
 #define LETTERS    "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
 #define HOST_MAX   255
+#define URL_MAX    480
 #define REGION_ANY "us-east-1"
 
 static const char *first_of(const char *a, const char *b, const char *otherwise)
@@ -41,7 +44,21 @@ static bool is_endpoint(const char *url)
 static void put_url(const char *url, struct aws_target *ret)
 {
     size_t len = strlen(url);
-    snprintf(ret->url, sizeof ret->url, "%s%s", url, url[len - 1] == '/' ? "" : "/");
+    snprintf(ret->url, sizeof ret->url, "%s%s%s", strstr(url, "://") == NULL ? "https://" : "", url,
+             url[len - 1] == '/' ? "" : "/");
+}
+
+static bool is_variable_on(const struct aws_account *account, const char *name)
+{
+    return account->uses_endpoint_variables && strcasecmp(first_of(getenv(name), NULL, ""), "true") == 0;
+}
+
+/* https://docs.aws.amazon.com/sdkref/latest/guide/feature-ss-endpoints.html */
+static const char *endpoint_from_env(const struct aws_account *account, const char *variable)
+{
+    if (!account->uses_endpoint_variables || is_variable_on(account, "AWS_IGNORE_CONFIGURED_ENDPOINT_URLS"))
+        return "";
+    return first_of(getenv(variable), getenv("AWS_ENDPOINT_URL"), "");
 }
 
 /* "eu-north-1", "us-gov-west-1". Other services with IAM's API have region names of their own. */
@@ -52,47 +69,62 @@ static bool is_of_aws(const char *region)
 }
 
 /* Behind a proxy or a private endpoint, too, IAM accepts only the signature of its partition's home region. */
-static void target_iam(const struct aws_account *account, const char *region, struct aws_target *ret)
+static void target_iam(const char *endpoint, const char *region, struct aws_target *ret)
 {
     const struct aws_partition *partition = aws_partition_of(region);
-    const char *endpoint = first_of(account->iam_endpoint, NULL, NULL);
     char url[HOST_MAX];
     if (partition->iam_host != NULL)
         snprintf(url, sizeof url, "https://%s", partition->iam_host);
     else
         snprintf(url, sizeof url, "https://iam.%s.%s", partition->home, partition->domain);
-    put_url(endpoint != NULL ? endpoint : url, ret);
+    put_url(first_of(endpoint, NULL, url), ret);
     snprintf(ret->signing, sizeof ret->signing, "aws:amz:%s:iam",
-             endpoint == NULL || is_of_aws(region) ? partition->home : region);
+             *endpoint == '\0' || is_of_aws(region) ? partition->home : region);
 }
 
-/* One that each region has. */
-static void target_regional(const char *service, const char *endpoint, const char *region, struct aws_target *ret)
+/* AWS's own host of a regional service. https://docs.aws.amazon.com/sdkref/latest/guide/feature-endpoints.html */
+static void put_regional_host(const struct aws_account *account, const char *service, const char *region,
+                              char ret[HOST_MAX])
 {
-    char url[HOST_MAX];
-    snprintf(url, sizeof url, "https://%s.%s.%s", service, region, aws_partition_of(region)->domain);
-    put_url(first_of(endpoint, NULL, url), ret);
+    const struct aws_partition *partition = aws_partition_of(region);
+    bool is_fips = is_variable_on(account, "AWS_USE_FIPS_ENDPOINT");
+    bool is_dual = is_variable_on(account, "AWS_USE_DUALSTACK_ENDPOINT"), is_s3 = strcmp(service, "s3") == 0;
+    if (!is_dual && strcmp(service, "sts") == 0 && strcmp(partition->name, "aws-us-gov") == 0)
+        is_fips = false; /* the ordinary host is the FIPS endpoint there */
+    snprintf(ret, HOST_MAX, "%s%s%s.%s.%s", service, is_fips ? "-fips" : "", is_dual && is_s3 ? ".dualstack" : "",
+             region, is_dual && !is_s3 ? partition->dual_stack_domain : partition->domain);
+}
+
+static void target_regional(const struct aws_account *account, const char *service, const char *endpoint,
+                            const char *region, struct aws_target *ret)
+{
+    char host[HOST_MAX];
+    put_regional_host(account, service, region, host);
+    put_url(first_of(endpoint, NULL, host), ret);
     snprintf(ret->signing, sizeof ret->signing, "aws:amz:%s:%s", region, service);
 }
 
 int aws_target_of(const struct aws_account *account, enum aws_service service, struct aws_target *ret, struct err *err)
 {
     const struct {
-        const char *name, *endpoint, *setting;
-    } all[] = {[AWS_IAM] = {"iam", account->iam_endpoint, "iam_endpoint"},
-               [AWS_STS] = {"sts", account->sts_endpoint, "sts_endpoint"},
-               [AWS_EC2] = {"ec2", account->ec2_endpoint, "endpoint"}};
-    const char *endpoint = first_of(all[service].endpoint, NULL, "");
+        const char *name, *endpoint, *setting, *variable;
+        bool takes_any_url; /* that libcurl takes */
+    } all[] = {[AWS_IAM] = {"iam", account->iam_endpoint, "iam_endpoint", "AWS_ENDPOINT_URL_IAM", false},
+               [AWS_STS] = {"sts", account->sts_endpoint, "sts_endpoint", "AWS_ENDPOINT_URL_STS", false},
+               [AWS_EC2] = {"ec2", account->ec2_endpoint, "endpoint", "AWS_ENDPOINT_URL_EC2", false},
+               [AWS_KMS] = {"kms", account->kms_endpoint, "endpoint", "AWS_ENDPOINT_URL_KMS", true},
+               [AWS_S3] = {"s3", account->s3_endpoint, "aws_s3_endpoint", "AWS_ENDPOINT_URL_S3", true}};
+    const char *endpoint = first_of(all[service].endpoint, endpoint_from_env(account, all[service].variable), "");
     const char *region = first_of(service == AWS_STS ? account->sts_region : NULL, account->region, REGION_ANY);
-    if (*endpoint != '\0' && !is_endpoint(endpoint))
+    if (*endpoint != '\0' && (all[service].takes_any_url ? strlen(endpoint) > URL_MAX : !is_endpoint(endpoint)))
         return err_set(err, ERR_INVALID, "%s must be http:// or https:// with a host, and maybe a port and a path",
                        all[service].setting);
     if (!is_region(region))
         return err_set(err, ERR_INVALID, "the region is not an AWS region's name");
     if (service == AWS_IAM)
-        target_iam(account, region, ret);
+        target_iam(endpoint, region, ret);
     else
-        target_regional(all[service].name, endpoint, region, ret);
+        target_regional(account, all[service].name, endpoint, region, ret);
     return OK;
 }
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* keys_given.c — fetches the temporary credentials that AWS issues to a pod, a container or an instance. */
+/* keys_given.c — fetches the temporary credentials that AWS issues for a role, or to a container or an instance. */
 #include <string.h>
 
 #include "aws/client.h"
@@ -30,7 +30,33 @@ struct aws_keys aws_keys_in(struct arena *arena, const struct aws_xml *xml, cons
     return (struct aws_keys){texts[0], texts[1], texts[2], end_of(texts[3])};
 }
 
-/* ---- Web identity tokens ---- */
+/* ---- Roles ---- */
+
+int aws_assume_role(struct arena *arena, const struct aws_account *account, const struct aws_role *role,
+                    int (*may_go)(void *arg), void *arg, struct aws_keys *ret, struct err *err)
+{
+    const char *action = role->web_identity_token != NULL ? "AssumeRoleWithWebIdentity" : "AssumeRole";
+    struct aws_account caller = *account;
+    struct aws_params params = AWS_PARAMS_INIT;
+    struct aws_answer answer = {0};
+    struct aws_client *client = NULL;
+    caller.is_unsigned = role->web_identity_token != NULL; /* the token authenticates the caller */
+    aws_param(&params, "RoleArn", role->arn);
+    aws_param(&params, "RoleSessionName", role->session_name);
+    aws_param(&params, "WebIdentityToken", role->web_identity_token);
+    aws_param(&params, "ExternalId", role->external_id);
+    int rc = aws_client_new(&caller, may_go, arg, &client, err);
+    if (rc == OK)
+        rc = aws_call(client, AWS_STS, action, &params, 0, &answer, err);
+    if (rc == OK)
+        *ret = aws_keys_in(arena, answer.xml, arena_join(arena, action, "Result", NULL));
+    if (rc == OK && !aws_keys_are_whole(ret)) /* with empty keys, the server's own would be used */
+        rc = err_set(err, ERR_UPSTREAM, "the response contains no keys");
+    aws_answer_close(&answer);
+    aws_params_close(&params);
+    aws_client_free(client);
+    return rc;
+}
 
 static int always_may_go(void *arg)
 {
@@ -38,48 +64,32 @@ static int always_may_go(void *arg)
     return OK;
 }
 
-/* The token authenticates the caller, so the call is not signed. */
-static int assume_role_with_token(struct arena *arena, const char *role, const char *token, struct aws_keys *ret,
-                                  struct err *err)
+static int read_token(struct arena *arena, const char *path, const char **ret_token, struct err *err)
 {
-    const struct aws_account account = {.region = aws_env(arena, "AWS_REGION", "AWS_DEFAULT_REGION"),
-                                        .sts_endpoint = aws_env(arena, "AWS_ENDPOINT_URL_STS", "AWS_ENDPOINT_URL"),
-                                        .max_retries = 2,
-                                        .is_unsigned = true,
-                                        .host = HOST_UNRESTRICTED};
-    const char *session = aws_env(arena, "AWS_ROLE_SESSION_NAME", NULL);
-    struct aws_params params = AWS_PARAMS_INIT;
-    struct aws_answer answer = {0};
-    struct aws_client *client = NULL;
-    aws_param(&params, "RoleArn", role);
-    aws_param(&params, "RoleSessionName", session[0] != '\0' ? session : "coffer");
-    aws_param(&params, "WebIdentityToken", token);
-    int rc = aws_client_new(&account, always_may_go, NULL, &client, err);
+    struct buf text = BUF_INIT;
+    struct err why = {0};
+    int rc = file_read(path, AWS_KEYS_TEXT_MAX, &text, &why);
     if (rc == OK)
-        rc = aws_call(client, AWS_STS, "AssumeRoleWithWebIdentity", &params, 0, &answer, err);
-    if (rc == OK)
-        *ret = aws_keys_in(arena, answer.xml, "AssumeRoleWithWebIdentityResult");
-    aws_answer_close(&answer);
-    aws_params_close(&params);
-    aws_client_free(client);
-    /* ERR_NOTFOUND would make the caller try the next source of credentials, but here it means a missing role. */
-    return rc == OK ? OK : (err_wrap(err, "cannot take on %s", role), rc == ERR_NOTFOUND ? ERR_INVALID : rc);
+        *ret_token = aws_trimmed(arena_strdup(arena, buf_str(&text)));
+    buf_close(&text);
+    bool is_from_env = strcmp(path, aws_env(arena, "AWS_WEB_IDENTITY_TOKEN_FILE", NULL)) == 0;
+    return rc == OK ? OK
+                    : err_set(err, ERR_INVALID, "%s: %s",
+                              is_from_env ? "AWS_WEB_IDENTITY_TOKEN_FILE" : "web_identity_token_file", err_text(&why));
 }
 
 /* The token file is read each time, because Kubernetes rewrites it before the token expires. */
-int aws_keys_of_pod(struct arena *arena, struct aws_keys *ret, struct err *err)
+int aws_keys_of_role(struct arena *arena, const struct aws_account *sts, const struct aws_identity *identity,
+                     struct aws_keys *ret, struct err *err)
 {
-    const char *role = aws_env(arena, "AWS_ROLE_ARN", NULL),
-               *token_file = aws_env(arena, "AWS_WEB_IDENTITY_TOKEN_FILE", NULL);
-    struct buf text = BUF_INIT;
-    struct err why = {0};
-    if (role[0] == '\0' || token_file[0] == '\0')
-        return ERR_NOTFOUND;
-    int rc = file_read(token_file, AWS_KEYS_TEXT_MAX, &text, &why) == OK
-                 ? assume_role_with_token(arena, role, aws_trimmed(buf_str(&text)), ret, err)
-                 : err_set(err, ERR_INVALID, "AWS_WEB_IDENTITY_TOKEN_FILE: %s", err_text(&why));
-    buf_close(&text);
-    return rc;
+    struct aws_role role = {.arn = identity->role_arn,
+                            .session_name = aws_first_set(identity->role_session_name, "coffer")};
+    const char *token_file = identity->web_identity_token_file;
+    if (token_file[0] != '\0' && read_token(arena, token_file, &role.web_identity_token, err) != OK)
+        return ERR_INVALID;
+    int rc = aws_assume_role(arena, sts, &role, always_may_go, NULL, ret, err);
+    /* ERR_NOTFOUND would make the caller try the next source of credentials, but here it means a missing role. */
+    return rc == OK ? OK : (err_wrap(err, "cannot take on %s", role.arn), rc == ERR_NOTFOUND ? ERR_INVALID : rc);
 }
 
 /* ---- Local metadata services ---- */

@@ -1,41 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "aws/kms.h"
 
-#include <stdio.h>
 #include <string.h>
 
-#include "aws/partition.h"
+#include "aws/client_private.h"
 #include "http/curl.h"
 #include "base/json.h"
 
 #define CONNECT_MS 3000L
 #define CALL_MS    8000L
 
-/* A bare host is spoken to over TLS, too. */
-static void put_url(const struct aws_kms *kms, struct buf *ret)
+int aws_kms_open(struct arena *arena, const struct aws_account *account, struct aws_kms *ret, struct err *err)
 {
-    if (kms->endpoint[0] != '\0')
-        buf_printf(ret, "%s%s/", strstr(kms->endpoint, "://") == NULL ? "https://" : "", kms->endpoint);
-    else
-        buf_printf(ret, "https://kms.%s.%s/", kms->region, aws_partition_of(kms->region)->domain);
-}
-
-static struct curl_slist *put_header(struct curl_slist *headers, const char *name, const char *value)
-{
-    struct buf line = BUF_INIT;
-    buf_printf(&line, "%s: %s", name, value);
-    headers = curl_slist_append(headers, buf_str(&line));
-    buf_close(&line);
-    return headers;
-}
-
-static struct curl_slist *headers_of(const struct aws_kms *kms, const char *action)
-{
-    char target[64];
-    snprintf(target, sizeof target, "TrentService.%s", action);
-    struct curl_slist *headers = put_header(NULL, "Content-Type", "application/x-amz-json-1.1");
-    headers = put_header(headers, "X-Amz-Target", target);
-    return kms->keys.token[0] != '\0' ? put_header(headers, "X-Amz-Security-Token", kms->keys.token) : headers;
+    *ret = (struct aws_kms){.arena = arena, .account = account};
+    int rc = aws_target_of(account, AWS_KMS, &ret->target, err);
+    if (rc == OK)
+        rc = aws_account_permit(account, err);
+    return rc == OK ? aws_account_keys(arena, account, NULL, &ret->keys, err) : rc;
 }
 
 /* What it says when it does not want to: {"__type": "com.amazonaws.kms#NotFoundException", "message": "…"} */
@@ -55,30 +36,48 @@ static int read_answer(long status, const struct buf *text, json_t **ret_answer,
     return rc;
 }
 
-int aws_kms_call(const struct aws_kms *kms, const char *action, const json_t *body, json_t **ret_answer,
-                 struct err *err)
+static int call_once(const struct aws_kms *kms, const char *action, const json_t *body, json_t **ret_answer,
+                     struct err *err)
 {
-    struct buf url = BUF_INIT, answer = BUF_INIT;
-    struct curl_slist *headers = headers_of(kms, action);
-    char *text = json_format(body), signing[80];
+    struct buf answer = BUF_INIT;
+    struct curl_slist *headers = NULL;
+    char *text = json_format(body);
     long status = 0;
-    put_url(kms, &url);
-    CURL *curl = curl_call_new(HOST_UNRESTRICTED, buf_str(&url), CONNECT_MS, CALL_MS, &answer);
-    snprintf(signing, sizeof signing, "aws:amz:%.40s:kms", kms->region);
-    curl_easy_setopt(curl, CURLOPT_AWS_SIGV4, signing);
-    curl_easy_setopt(curl, CURLOPT_USERNAME, kms->keys.access_key);
-    curl_easy_setopt(curl, CURLOPT_PASSWORD, kms->keys.secret_key);
+    CURL *curl = aws_curl_new(kms->account->host, kms->target.url, CONNECT_MS, CALL_MS, &answer);
+    aws_add_header(&headers, "Content-Type", "application/x-amz-json-1.1");
+    aws_add_header(&headers, "X-Amz-Target", arena_join(kms->arena, "TrentService.", action, NULL));
+    aws_sign(curl, &kms->target, &kms->keys, &headers);
     curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
     curl_easy_setopt(curl, CURLOPT_POSTFIELDS, text);
     CURLcode code = curl_easy_perform(curl);
     curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
     int rc = code == CURLE_OK
                  ? read_answer(status, &answer, ret_answer, err)
-                 : err_set(err, ERR_UPSTREAM, "cannot reach %s: %s", buf_str(&url), curl_easy_strerror(code));
+                 : err_set(err, ERR_UPSTREAM, "cannot reach %s: %s", kms->target.url, curl_call_strerror(code));
     curl_call_free(curl);
     curl_slist_free_all(headers);
     json_text_free(text);
-    buf_close(&url);
     buf_close(&answer);
     return rc;
+}
+
+/* A revoked session looks like one that lacks a permission, so any refusal is a reason to try a new one. */
+static bool replace_session(struct aws_kms *kms)
+{
+    struct aws_keys fresh;
+    if (kms->keys.end_s == 0 ||
+        aws_account_keys(kms->arena, kms->account, kms->keys.access_key, &fresh, &(struct err){0}) != OK ||
+        strcmp(fresh.access_key, kms->keys.access_key) == 0)
+        return false;
+    kms->keys = fresh;
+    return true;
+}
+
+int aws_kms_call(struct aws_kms *kms, const char *action, const json_t *body, json_t **ret_answer, struct err *err)
+{
+    struct err why = {0};
+    int rc = call_once(kms, action, body, ret_answer, &why);
+    if (rc == ERR_INVALID && replace_session(kms))
+        return call_once(kms, action, body, ret_answer, err);
+    return rc == OK ? OK : err_set(err, rc, "%s", err_text(&why));
 }

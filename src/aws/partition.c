@@ -6,14 +6,14 @@
 
 /* The first partition has many region prefixes, so it is the default for regions that match no other partition. */
 static const struct aws_partition partitions[] = {
-    {"aws", "", "amazonaws.com", "us-east-1", "iam.amazonaws.com"},
-    {"aws-cn", "cn-", "amazonaws.com.cn", "cn-north-1", NULL},
-    {"aws-us-gov", "us-gov-", "amazonaws.com", "us-gov-west-1", "iam.us-gov.amazonaws.com"},
-    {"aws-eusc", "eusc-", "amazonaws.eu", "eusc-de-east-1", NULL},
-    {"aws-iso", "us-iso-", "c2s.ic.gov", "us-iso-east-1", NULL},
-    {"aws-iso-b", "us-isob-", "sc2s.sgov.gov", "us-isob-east-1", NULL},
-    {"aws-iso-e", "eu-isoe-", "cloud.adc-e.uk", "eu-isoe-west-1", NULL},
-    {"aws-iso-f", "us-isof-", "csp.hci.ic.gov", "us-isof-south-1", NULL},
+    {"aws", "", "amazonaws.com", "api.aws", "us-east-1", "iam.amazonaws.com"},
+    {"aws-cn", "cn-", "amazonaws.com.cn", "api.amazonwebservices.com.cn", "cn-north-1", NULL},
+    {"aws-us-gov", "us-gov-", "amazonaws.com", "api.aws", "us-gov-west-1", "iam.us-gov.amazonaws.com"},
+    {"aws-eusc", "eusc-", "amazonaws.eu", "api.amazonwebservices.eu", "eusc-de-east-1", NULL},
+    {"aws-iso", "us-iso-", "c2s.ic.gov", "api.aws.ic.gov", "us-iso-east-1", NULL},
+    {"aws-iso-b", "us-isob-", "sc2s.sgov.gov", "api.aws.scloud", "us-isob-east-1", NULL},
+    {"aws-iso-e", "eu-isoe-", "cloud.adc-e.uk", "api.cloud-aws.adc-e.uk", "eu-isoe-west-1", NULL},
+    {"aws-iso-f", "us-isof-", "csp.hci.ic.gov", "api.aws.hci.ic.gov", "us-isof-south-1", NULL},
 };
 #define N_PARTITIONS (sizeof partitions / sizeof partitions[0])
 

@@ -10,6 +10,7 @@ struct aws_partition {
     const char *name;     /* as in ARNs: "aws-cn" */
     const char *regions;  /* the prefix of its region names */
     const char *domain;   /* regional services are at <service>.<region>.<domain> */
+    const char *dual_stack_domain; /* the same with IPv6, except for S3 */
     const char *home;     /* the region of its global services, such as IAM */
     const char *iam_host; /* NULL if IAM is addressed like any service of the home region */
 };

@@ -8,7 +8,8 @@ typedef int check_fn(struct host_access host, const char *url, struct err *err);
 /* Checks only the endpoints that are configured explicitly, not AWS's defaults. */
 static int check_endpoints(const struct aws_account *account, check_fn *check, struct err *err)
 {
-    const char *const named[] = {account->iam_endpoint, account->sts_endpoint, account->ec2_endpoint};
+    const char *const named[] = {account->iam_endpoint, account->sts_endpoint, account->ec2_endpoint,
+                                 account->kms_endpoint, account->s3_endpoint};
     const size_t n_named = sizeof named / sizeof named[0];
     const json_t *fallbacks = account->sts_fallback_endpoints;
     int rc = OK;

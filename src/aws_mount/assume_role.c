@@ -8,6 +8,7 @@
  */
 #include <string.h>
 
+#include "aws/identity.h"
 #include "aws/session_cache.h"
 #include "aws_mount/aws_mount.h"
 #include "base/json.h"
@@ -28,27 +29,11 @@ struct session {
 /* This call is made about once an hour, so it does not queue with the mount's other calls. token may be NULL. */
 static int call_assume_role(struct request *req, struct session *session, const char *token, struct err *err)
 {
-    struct aws_account account = session->account;
-    struct aws_params params = AWS_PARAMS_INIT;
-    struct aws_answer answer = {0};
-    struct aws_client *client = NULL;
-    const char *action = token != NULL ? "AssumeRoleWithWebIdentity" : "AssumeRole";
-    account.is_unsigned = token != NULL;
-    aws_param(&params, "RoleArn", json_str(session->config, "role_arn", ""));
-    aws_param(&params, "RoleSessionName", arena_printf(&req->arena, "coffer-%s", req->mount->accessor));
-    aws_param(&params, "WebIdentityToken", token);
-    aws_param(&params, "ExternalId", json_str(session->config, "role_external_id", ""));
-    int rc = aws_client_new(&account, request_may_go, req, &client, err);
-    if (rc == OK)
-        rc = aws_call(client, AWS_STS, action, &params, 0, &answer, err);
-    if (rc == OK)
-        session->keys = aws_keys_in(&req->arena, answer.xml, arena_join(&req->arena, action, "Result", NULL));
-    if (rc == OK && !aws_keys_are_whole(&session->keys)) /* with empty keys, the server's own would be used */
-        rc = err_set(err, ERR_UPSTREAM, "the response contains no keys");
-    aws_answer_close(&answer);
-    aws_params_close(&params);
-    aws_client_free(client);
-    return rc;
+    const struct aws_role role = {.arn = json_str(session->config, "role_arn", ""),
+                                  .session_name = arena_printf(&req->arena, "coffer-%s", req->mount->accessor),
+                                  .external_id = json_str(session->config, "role_external_id", ""),
+                                  .web_identity_token = token};
+    return aws_assume_role(&req->arena, &session->account, &role, request_may_go, req, &session->keys, err);
 }
 
 static int fetch_role_session(struct request *req, struct session *session)

@@ -46,13 +46,19 @@ const struct config_key config_static_keys[] = {
 
 const struct config_key config_awskms_keys[] = {
     {"kms_key_id", KEY_TEXT, 0, NULL, NULL, "ID, ARN or alias of the key. Required."},
-    {"region", KEY_TEXT, 0, NULL, "`AWS_REGION`", "Region of the key."},
+    {"region", KEY_TEXT, 0, NULL, "`AWS_REGION`, `~/.aws/config`, or the instance's", "Region of the key."},
     {"access_key", KEY_TEXT, 0, NULL, "the machine's role",
-     "ID of an access key. Without one, Coffer uses the [standard AWS credential "
-     "chain](../using/secrets/aws.md#without-a-key-of-its-own)."},
+     "ID of an access key. Without one, Coffer [looks for credentials](options.md#the-identity-of-an-awskms-seal)."},
     {"secret_key", KEY_TEXT, 0, NULL, NULL, "The secret access key."},
     {"session_token", KEY_TEXT, 0, NULL, NULL, "Session token of temporary credentials."},
-    {"endpoint", KEY_TEXT, 0, NULL, "the region's", "URL of the KMS API."},
+    {"shared_creds_filename", KEY_TEXT, 0, NULL, "`~/.aws/credentials`", "File with the keys of profiles."},
+    {"shared_creds_profile", KEY_TEXT, 0, NULL, "`default`", "Profile in that file. `AWS_PROFILE` overrides it."},
+    {"role_arn", KEY_TEXT, 0, NULL, "`AWS_ROLE_ARN`", "Role to assume, unless Coffer finds an access key."},
+    {"role_session_name", KEY_TEXT, 0, NULL, "`AWS_ROLE_SESSION_NAME`, or `coffer`", "Name of the role's session."},
+    {"web_identity_token_file", KEY_TEXT, 0, NULL, "`AWS_WEB_IDENTITY_TOKEN_FILE`",
+     "File with a token for assuming the role. Without one, the machine's role assumes it."},
+    {"endpoint", KEY_TEXT, 0, NULL, "`AWS_ENDPOINT_URL_KMS`, `AWS_ENDPOINT_URL`, or the region's",
+     "URL of the KMS API."},
     COMMON_KEYS,
     {0},
 };
@@ -60,8 +66,8 @@ const struct config_key config_awskms_keys[] = {
 const struct config_key config_transit_keys[] = {
     {"address", KEY_TEXT, 0, NULL, NULL, "URL of the server. Required."},
     {"token", KEY_TEXT, 0, NULL, NULL,
-     "Token that may encrypt and decrypt with the key. Required. `file://PATH` and `env://NAME` take it from a file or "
-     "a variable."},
+     "Token that may encrypt and decrypt with the key. `file://PATH` and `env://NAME` take it from a file or a "
+     "variable. Required, unless a proxy adds it."},
     {"key_name", KEY_TEXT, 0, NULL, NULL, "Name of the key. Required."},
     {"mount_path", KEY_TEXT, 0, NULL, NULL, "Path of the transit engine, such as `transit/`. Required."},
     {"disable_renewal", KEY_BOOL, 0, NULL, "`false`", "Do not renew the token."},

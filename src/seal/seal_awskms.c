@@ -7,18 +7,18 @@
  *       kms_key_id = "alias/coffer"
  *     }
  *
- * Who this server is in AWS is its instance's role, or what access_key and secret_key say. Another key becomes the
- * seal's by being named, or by being what the name stands for: what the former one has encrypted says by itself which
- * one that was. The settings are Vault's: https://developer.hashicorp.com/vault/docs/configuration/seal/awskms
+ * awskms_access.c decides as whom, and where, KMS is called. Another key becomes the seal's by being named, or by being
+ * what the name stands for: what the former one has encrypted says by itself which one that was. The settings are
+ * Vault's: https://developer.hashicorp.com/vault/docs/configuration/seal/awskms
  */
 #include <stdlib.h>
 #include <string.h>
 
-#include "aws/kms.h"
 #include "base/json.h"
 #include "base/protobuf.h"
 #include "base/secret.h"
 #include "base/text.h"
+#include "seal/awskms_access.h"
 #include "seal/seal_setting.h"
 #include "seal/seal_type.h"
 #include "storage/barrier/crypto.h"
@@ -37,55 +37,33 @@ static const char *first_set(const char *first, const char *second, const char *
     return "";
 }
 
-/* As in Vault, the environment wins over the file where the key and the endpoint are concerned, and not for the region.
- */
+/* As in Vault, the environment wins over the file. */
 static const char *key_id_of(const json_t *settings)
 {
     return first_set(getenv("VAULT_AWSKMS_SEAL_KEY_ID"), getenv("BAO_AWSKMS_SEAL_KEY_ID"),
                      json_str(settings, "kms_key_id", NULL));
 }
 
-static const char *endpoint_of(const json_t *settings)
-{
-    return first_set(getenv("AWS_KMS_ENDPOINT"), json_str(settings, "endpoint", NULL), NULL);
-}
-
-static const char *region_of(const json_t *settings)
-{
-    return first_set(json_str(settings, "region", NULL), getenv("AWS_REGION"), getenv("AWS_DEFAULT_REGION"));
-}
-
 static int check(const json_t *settings, struct err *err)
 {
-    const char *region = region_of(settings);
     if (key_id_of(settings)[0] == '\0')
         return err_set(err, ERR_INVALID, "seal \"awskms\": kms_key_id must be given");
-    if (region[0] == '\0' || region[strspn(region, "abcdefghijklmnopqrstuvwxyz0123456789-")] != '\0')
-        return err_set(err, ERR_INVALID, "seal \"awskms\": region must be given, such as eu-central-1");
-    return OK;
+    return awskms_check_access(settings, err);
 }
 
 /* Consumes the body. */
-static int call(const json_t *settings, const char *action, json_t *body, json_t **ret_answer, struct err *err)
+static int call(const json_t *settings, enum awskms_action action, json_t *body, json_t **ret_answer, struct err *err)
 {
-    struct aws_kms kms = {.region = region_of(settings),
-                          .endpoint = endpoint_of(settings),
-                          .keys = {.access_key = json_str(settings, "access_key", ""),
-                                   .secret_key = json_str(settings, "secret_key", ""),
-                                   .token = json_str(settings, "session_token", "")}};
-    struct arena arena;
-    arena_init(&arena);
-    int rc = aws_keys_are_whole(&kms.keys) ? OK : aws_keys_find(&arena, &kms.keys, err);
-    if (rc == OK)
-        rc = aws_kms_call(&kms, action, body, ret_answer, err);
+    int rc = awskms_call(settings, action, body, ret_answer, err);
     json_decref(body);
-    arena_close(&arena);
-    return rc == OK ? OK : err_wrap(err, "seal \"awskms\"");
+    if (rc != OK)
+        err_wrap(err, "seal \"awskms\"");
+    return rc;
 }
 
 static int ask_to_encrypt(const json_t *settings, const void *data, size_t len, json_t **ret_answer, struct err *err)
 {
-    return call(settings, "Encrypt",
+    return call(settings, AWSKMS_ENCRYPT,
                 json_pack("{s:s, s:o}", "KeyId", key_id_of(settings), "Plaintext", text_base64(data, len)), ret_answer,
                 err);
 }
@@ -126,7 +104,7 @@ static int decrypt_key(const json_t *settings, const char *ciphertext, unsigned 
                        struct err *err)
 {
     json_t *answer;
-    int rc = call(settings, "Decrypt", json_pack("{s:s}", "CiphertextBlob", ciphertext), &answer, err);
+    int rc = call(settings, AWSKMS_DECRYPT, json_pack("{s:s}", "CiphertextBlob", ciphertext), &answer, err);
     if (rc != OK)
         return rc;
     if (seal_take_key(json_str(answer, "Plaintext", ""), ret_key) != OK)
@@ -141,6 +119,8 @@ static int decrypt(const json_t *settings, const json_t *stored, unsigned char r
     int rc = decrypt_key(settings, json_str(stored, "unseal_key", ""), ret_unseal_key, err);
     if (rc == OK && ret_is_old != NULL)
         *ret_is_old = is_former(settings, json_str(stored, "key_id", ""));
+    else if (rc == OK && awskms_only_encrypt_fell_back(settings))
+        (void)is_former(settings, ""); /* encrypts, so that the finding ends once the permission is granted */
     return rc;
 }
 
@@ -162,5 +142,9 @@ static int open_foreign(const json_t *settings, const struct foreign_ciphertext 
     return rc;
 }
 
-const struct seal_type seal_awskms = {
-    .name = "awskms", .check = check, .encrypt = encrypt, .decrypt = decrypt, .open_foreign = open_foreign};
+const struct seal_type seal_awskms = {.name = "awskms",
+                                      .check = check,
+                                      .encrypt = encrypt,
+                                      .decrypt = decrypt,
+                                      .open_foreign = open_foreign,
+                                      .is_falling_back = awskms_is_falling_back};

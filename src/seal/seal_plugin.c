@@ -204,8 +204,23 @@ static int encrypt_unseal_key(const json_t *settings, const unsigned char unseal
 }
 
 /*
- * ret_key_id, unless NULL, receives the ID of the current encryption key. It is fetched before decrypting, because some
- * wrappers report the key that they used last.
+ * Replaces *key_id with the ID that encrypt_unseal_key() would store now. Some wrappers name one key differently before
+ * and after they have encrypted with it, such as by ID and by ARN.
+ */
+static int probe_key_id(struct wrapper *wrapper, json_t **key_id)
+{
+    static const unsigned char probe[BARRIER_KEY_SIZE];
+    int rc = call_with_payload(wrapper, "/pb.Wrapper/Encrypt", probe, sizeof probe, 0, NULL, &(struct err){0});
+    if (rc == OK) {
+        json_decref(*key_id);
+        *key_id = current_key_id(wrapper);
+    }
+    return rc;
+}
+
+/*
+ * ret_key_id, unless NULL, receives the ID of the current encryption key. If the plugin cannot encrypt, that is the ID
+ * from before decrypting, because some wrappers report the key that they used last.
  */
 static int decrypt_blob(const json_t *settings, const void *blob, size_t len, struct buf *ret, json_t **ret_key_id,
                         struct err *err)
@@ -217,7 +232,8 @@ static int decrypt_blob(const json_t *settings, const void *blob, size_t len, st
     if (rc == OK)
         rc =
             with_type(&wrapper, call_with_payload(&wrapper, "/pb.Wrapper/Decrypt", blob, len, BLOB_MAX, ret, err), err);
-    wrapper_close(&wrapper, rc);
+    int last_rc = rc == OK && ret_key_id != NULL ? probe_key_id(&wrapper, ret_key_id) : rc;
+    wrapper_close(&wrapper, last_rc);
     return rc;
 }
 

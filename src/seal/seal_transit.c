@@ -58,7 +58,7 @@ static bool is_key_name(const char *name)
 
 static int check(const json_t *settings, struct err *err)
 {
-    static const char *const needed[] = {"address", "token", "mount_path", "key_name"};
+    static const char *const needed[] = {"address", "mount_path", "key_name"};
     for (size_t i = 0; i < sizeof needed / sizeof needed[0]; i++)
         if (get(settings, needed[i])[0] == '\0')
             return err_set(err, ERR_INVALID, "seal \"transit\": %s must be given", needed[i]);
@@ -117,7 +117,7 @@ static int exchange(const json_t *settings, const char *path, const char *token,
     buf_puts(&url, get(settings, "address"));
     end_with_slash(&url);
     buf_printf(&url, "v1/%s", path);
-    buf_printf(&who, "X-Vault-Token: %s", token);
+    buf_printf(&who, "X-Vault-Token:%s%s", token[0] != '\0' ? " " : "", token); /* libcurl omits an empty header */
     buf_printf(&where, "X-Vault-Namespace: %s", namespace);
     const char *const headers[] = {"Content-Type: application/json", "X-Vault-Request: true", buf_str(&who),
                                    namespace[0] != '\0' ? buf_str(&where) : NULL, NULL};
@@ -257,8 +257,8 @@ static int renew(const json_t *settings, int64_t *ret_left_s, struct err *err)
 {
     json_t *answer;
     *ret_left_s = 0;
-    if (seal_setting_is_on(get(settings, "disable_renewal")))
-        return OK;
+    if (seal_setting_is_on(get(settings, "disable_renewal")) || get(settings, "token")[0] == '\0')
+        return OK; /* a proxy that adds the token also renews it */
     int rc = call(settings, "auth/token/renew-self", json_object(), &answer, err);
     if (rc != OK)
         return rc == ERR_INVALID && never_ends(settings) ? OK : rc;

@@ -19,6 +19,7 @@ const char *const finding_kind_names[FINDING_KINDS] = {
     [FINDING_RECOVERY_KEYS] = "recovery_keys_missing",
     [FINDING_QUARANTINE] = "quarantine",
     [FINDING_LIBRARY] = "library_missing",
+    [FINDING_SEAL_FALLBACK] = "seal_fallback",
 };
 
 struct findings {

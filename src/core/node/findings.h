@@ -21,6 +21,7 @@ enum finding_kind {
     FINDING_RECOVERY_KEYS,
     FINDING_QUARANTINE,
     FINDING_LIBRARY,
+    FINDING_SEAL_FALLBACK,
     FINDING_KINDS
 };
 extern const char *const finding_kind_names[FINDING_KINDS];

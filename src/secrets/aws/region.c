@@ -5,9 +5,9 @@
  * As in Vault, the region comes from the server's environment. Versions before 2.2 always used us-east-1, and their
  * configurations must keep working. So only configurations marked with AWS_REGION_MARK follow the environment.
  */
-#include <stdlib.h>
 #include <string.h>
 
+#include "aws/identity.h"
 #include "aws/partition.h"
 #include "base/format.h"
 #include "base/json.h"
@@ -15,14 +15,11 @@
 
 #define DEFAULT_REGION "us-east-1"
 
-static const char *server_region(struct host_access host)
+static const char *server_region(struct request *req)
 {
-    if (!host_lends(host, HOST_ENVIRONMENT) && !host_lends(host, HOST_AWS_IDENTITY))
-        return "";
-    const char *region = getenv("AWS_REGION");
-    if (region == NULL || *region == '\0')
-        region = getenv("AWS_DEFAULT_REGION");
-    return region != NULL ? region : "";
+    struct host_access host = namespace_host_access(req);
+    bool is_lent = host_lends(host, HOST_ENVIRONMENT) || host_lends(host, HOST_AWS_IDENTITY);
+    return is_lent ? aws_region_from_env(&req->arena) : "";
 }
 
 /* True for the global STS endpoint and for endpoints in us-east-1. They refuse requests signed for another region. */
@@ -33,7 +30,7 @@ static bool is_in_default_region(const char *endpoint)
 
 const char *aws_region_of(struct request *req, const json_t *config)
 {
-    const char *named = json_str(config, "region", ""), *server = server_region(namespace_host_access(req));
+    const char *named = json_str(config, "region", ""), *server = server_region(req);
     if (*named != '\0' || is_in_default_region(json_str(config, "sts_endpoint", "")))
         return named;
     if (json_flag(config, AWS_REGION_MARK, false))

@@ -168,8 +168,9 @@ def test_while_kms_hangs_a_sealed_node_says_that_it_is_sealed(nodes, loose_kms):
     node = nodes.node(config_extra=loose_kms.stanza("k1"))
     node.start()
     initialise(node)
+    node.stop()  # first, or a check of the seal that is under way is held too
     loose_kms.hanging.add("Decrypt")
-    node.restart()
+    node.start()
     call = wait_for("KMS is called", lambda: loose_kms.held)[-1]
     assert node.status()["sealed"] is True and not has_hung_up(call)
     loose_kms.hanging.clear()

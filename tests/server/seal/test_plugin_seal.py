@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Seals that are plugins."""
 import pathlib
+import signal
 from typing import Any
 
 import pytest
@@ -125,3 +126,15 @@ def test_a_plugin_opens_the_snapshot_of_an_openbao_with_the_same_key(nodes: Any,
     done = coffer.cli("operator", "import", tmp_path / "old.snap", token=coffer.keys.root_token)
     assert done.returncode == 0, done.stdout + done.stderr
     assert coffer.client(bao.keys.root_token).read("cubbyhole/a").ok(200).data == {"x": "1"}
+
+
+def test_a_plugin_that_renames_its_key_when_it_encrypts_ends_its_migration(nodes: Any, seal: PluginSeal) -> None:
+    node = started(nodes, seal.stanza("aws-1") + seal.plugin())
+    node.config_extra = seal.stanza("aws-2", "aws-1") + seal.plugin()
+    node.config_file.write_text(node.config())
+    node.process.proc.send_signal(signal.SIGHUP)
+    says(node, RENEWED)
+    wait_for("the migration ends", lambda: node.status()["migration"] is False)
+    opens_with(node, seal.stanza("aws-2") + seal.plugin())
+    wait_health(node, wrapper=True)
+    assert node.status()["migration"] is False and RENEWED not in node.process.text_since_start()

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """seal "transit": a server that unseals itself with a key in another one's transit engine."""
 import base64
+import json
 
 import pytest
 
@@ -9,6 +10,7 @@ from lib.node import Bao
 from lib.process import wait_for
 from lib.static_seal import StaticSeal
 from lib.transit_seal import TransitSeal
+from lib.web import Request, Response, Service
 
 pytestmark = pytest.mark.coffer_only
 
@@ -258,7 +260,7 @@ def test_a_server_that_cannot_prove_who_it_is_gets_no_token(nodes, keys):
 
 
 @pytest.mark.parametrize("change, why", [
-    ({"address": None}, "address must be given"), ({"token": None}, "token must be given"),
+    ({"address": None}, "address must be given"),
     ({"mount_path": None}, "mount_path must be given"), ({"key_name": None}, "key_name must be given"),
     ({"key_name": "../../sys/seal"}, "not a valid name of a transit key"),
 ])
@@ -266,6 +268,21 @@ def test_settings_that_cannot_work_are_refused_at_the_start(nodes, keys, change,
     node = nodes.node(config_extra=keys.stanza(**change))
     node.launch()
     assert node.process.wait() == 1 and why in node.process.text()
+
+
+def test_without_a_token_it_unseals_through_a_proxy_that_adds_one(nodes, keys: TransitSeal) -> None:
+    def forward(request: Request) -> Response:
+        tokens.append(request.headers.get("X-Vault-Token"))
+        answer = keys.server.client(keys.token).write(request.path.removeprefix("/v1/"), **json.loads(request.body))
+        return answer.status, answer.raw
+    tokens: list[str | None] = []
+    with Service({f"/v1/{keys.mount}/{action}/coffer": forward for action in ("encrypt", "decrypt")}) as proxy:
+        node = nodes.node(config_extra=keys.stanza(address=proxy.url, token=None))
+        node.start()
+        initialise(node)
+        node.restart()
+        wait_open(node)
+    assert set(tokens) == {None} and not [path for path in proxy.asked if "auth/token" in path]
 
 
 def test_a_token_that_replaces_a_revoked_one_is_renewed_without_a_restart(node, keys, server):

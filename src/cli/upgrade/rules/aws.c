@@ -1,8 +1,45 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* aws.c — upgrade rules for the AWS engine and auth method. */
+/* aws.c — upgrade rules for the AWS engine and auth method, seals, and snapshots in S3. */
 #include "cli/upgrade/detect.h"
 
+static bool has_awskms_seal(const struct upgrade_record *status)
+{
+    const json_t *seals = json_list_at(status->data, "seals");
+    for (size_t i = 0; i < json_array_size(seals); i++)
+        if (json_str_is(json_array_get(seals, i), "type", "awskms"))
+            return true;
+    return json_str_is(status->data, "type", "awskms");
+}
+
+static bool is_in_root(const struct upgrade_record *mount)
+{
+    return mount->namespace[0] == '\0';
+}
+
 const struct upgrade_rule upgrade_aws_rules[] = {
+    {.id = "awskms-identity",
+     .from = UP_TO_0C1B5559,
+     .change = "An `awskms` seal ignored `role_arn`, `web_identity_token_file`, `shared_creds_filename`, "
+               "`shared_creds_profile`, half a key, an `AWS_PROFILE` without keys, `AWS_ROLE_ARN` without a token, and "
+               "AWS's variables for endpoints and FIPS. It now tries them first. If they fail, it unseals as before, "
+               "with the finding `seal_fallback`.",
+     .advice = "Remove those that you do not want. With a role of another account, give `kms_key_id` as an ARN, because "
+               "an alias names that account's key.",
+     .page = "operating/unsealing.md#aws-kms",
+     .mount = "sys",
+     .path = "seal-status",
+     .affects = has_awskms_seal,
+     .affects_mount = is_in_root},
+    {.id = "ca-bundle-variable",
+     .from = UP_TO_0C1B5559,
+     .change = "Calls to AWS also trust the CAs in the server's `AWS_CA_BUNDLE`, which was ignored."},
+    {.id = "seal-transit-without-token",
+     .from = UP_TO_0C1B5559,
+     .change = "A server starts with a `transit` seal that has no `token`, for a proxy that adds one."},
+    {.id = "seal-plugin-key-id",
+     .from = UP_TO_0C1B5559,
+     .change = "A seal plugin is asked to encrypt when Coffer checks for a new key. A plugin with two names for one key "
+               "caused a migration at each reload and change of leader."},
     {.id = "aws-session-name",
      .from = UP_TO_A75B8110,
      .needs_action = true,
