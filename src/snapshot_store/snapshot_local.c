@@ -250,6 +250,7 @@ static int trim(struct auto_job *job, struct err *err)
     struct listing listing;
     size_t retain = (size_t)json_int(job->config, "retain", 1);
     int dir_fd;
+    json_object_del(job->status, AUTO_LEFT); /* the listing finds those files too */
     int rc = open_directory(job, &dir_fd, err);
     if (rc != OK)
         return rc;

@@ -3,14 +3,12 @@
  * snapshot_s3.c — storage_type "aws-s3": snapshots as objects of a bucket, or of what speaks S3's protocol.
  * https://docs.aws.amazon.com/AmazonS3/latest/API/
  *
- * An object is there whole or not at all, and is checked by its sums on arrival. Which ones were put there is kept
- * with the status, and only those are removed: nothing is listed, and nothing that somebody else put there is touched.
+ * An object is there whole or not at all, and is checked by its sums on arrival.
  */
 #include <curl/curl.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "aws/partition.h"
 #include "base/failpoint.h"
 #include "base/job.h"
 #include "base/json.h"
@@ -23,8 +21,6 @@
 #define PARTS_MAX    10000
 #define TRIES        4         /* of a part */
 #define PAUSE_MS     500       /* after the first; doubles */
-#define KEPT         "kept"    /* of the status: names of objects, the oldest first */
-#define KEPT_IN      "kept_in" /* and the address that they are below */
 #define ALNUM        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"
 #define REGION_CHARS "abcdefghijklmnopqrstuvwxyz0123456789-"
 #define BUCKET_CHARS "abcdefghijklmnopqrstuvwxyz0123456789.-"
@@ -75,21 +71,38 @@ static int check(const json_t *config, struct err *err)
     return OK;
 }
 
-/* The address that all objects of a configuration are below, ending in '/'. */
-static void put_base(const json_t *config, char ret[AUTO_URL_MAX])
+struct aws_account s3_account(const json_t *config)
 {
-    const char *endpoint = text_of(config, "aws_s3_endpoint"), *bucket = text_of(config, "aws_s3_bucket");
-    const char *region = json_str(config, "aws_s3_region", S3_REGION), *prefix = text_of(config, "path_prefix");
-    bool is_plain = json_flag(config, "aws_s3_disable_tls", false) || strncmp(endpoint, "http://", 7) == 0;
+    return (struct aws_account){.access_key = text_of(config, "aws_access_key_id"),
+                                .secret_key = text_of(config, "aws_secret_access_key"),
+                                .session_token = text_of(config, "aws_session_token"),
+                                .region = json_str(config, "aws_s3_region", S3_REGION),
+                                .s3_endpoint = text_of(config, "aws_s3_endpoint"),
+                                .uses_endpoint_variables = json_flag(config, AUTO_USES_ENDPOINT_VARIABLES, false),
+                                .host = HOST_UNRESTRICTED};
+}
+
+/* `host` is followed by a port or a path. */
+static bool is_ip_address(const char *host)
+{
+    return host[0] == '[' || strchr(":/", host[strspn(host, "0123456789.")]) != NULL;
+}
+
+void s3_base(const json_t *config, char ret[AUTO_URL_MAX])
+{
+    const struct aws_account account = s3_account(config);
+    const char *bucket = text_of(config, "aws_s3_bucket"), *prefix = text_of(config, "path_prefix");
+    struct aws_target target;
+    ret[0] = '\0';
+    if (aws_target_of(&account, AWS_S3, &target, NULL) != OK)
+        return; /* s3_run() reports it */
+    const char *host = without_scheme(target.url);
+    bool is_plain = json_flag(config, "aws_s3_disable_tls", false) || strncmp(target.url, "http://", 7) == 0;
     /* Its certificate is for *.s3.<region>.amazonaws.com: one name more, not two. */
-    bool by_path = json_flag(config, "aws_s3_force_path_style", false) || (!is_plain && strchr(bucket, '.') != NULL);
-    char host[512];
-    if (*endpoint != '\0')
-        snprintf(host, sizeof host, "%s", without_scheme(endpoint));
-    else
-        snprintf(host, sizeof host, "s3.%s.%s", region, aws_partition_of(region)->domain);
+    bool by_path = json_flag(config, "aws_s3_force_path_style", false) || (!is_plain && strchr(bucket, '.') != NULL) ||
+                   is_ip_address(host);
     size_t len = strlen(prefix);
-    snprintf(ret, AUTO_URL_MAX, "%s://%s%s%s/%s%s%s%s", is_plain ? "http" : "https", by_path ? "" : bucket,
+    snprintf(ret, AUTO_URL_MAX, "%s://%s%s%s%s%s%s%s", is_plain ? "http" : "https", by_path ? "" : bucket,
              by_path ? "" : ".", host, by_path ? bucket : "", by_path ? "/" : "", prefix,
              len > 0 && prefix[len - 1] != '/' ? "/" : "");
 }
@@ -97,7 +110,7 @@ static void put_base(const json_t *config, char ret[AUTO_URL_MAX])
 static void url(const json_t *config, const char *file_name, char ret[AUTO_URL_MAX])
 {
     char base[AUTO_URL_MAX];
-    put_base(config, base);
+    s3_base(config, base);
     snprintf(ret, AUTO_URL_MAX, "%.*s%s", AUTO_URL_MAX - 300, base, file_name);
 }
 
@@ -127,11 +140,11 @@ static int begin(struct upload *upload, struct err *err)
     char address[AUTO_URL_MAX + 16];
     struct s3_answer answer;
     snprintf(address, sizeof address, "%s?uploads=", upload->address);
-    const struct s3_request request = {.method = "POST", .address = address, .makes_object = true};
+    const struct s3_request request = {.action = S3_BEGIN_UPLOAD, .address = address};
     int rc = s3_run(upload->job, &request, &answer, err);
     if (rc != OK)
         return rc;
-    char *id = curl_easy_escape(NULL, answer.upload_id, 0);
+    char *id = curl_easy_escape(NULL, answer.result, 0);
     snprintf(upload->id, sizeof upload->id, "%s", id != NULL ? id : "");
     curl_free(id);
     return upload->id[0] != '\0' ? OK : err_set(err, ERR_UPSTREAM, "S3 did not tell the id of an upload");
@@ -142,11 +155,11 @@ static int put_part(struct upload *upload, int number, const struct file_range *
     char address[AUTO_URL_MAX + sizeof upload->id + 64];
     struct s3_answer answer;
     snprintf(address, sizeof address, "%s?partNumber=%d&uploadId=%s", upload->address, number, upload->id);
-    const struct s3_request request = {.method = "PUT", .address = address, .file = part};
+    const struct s3_request request = {.action = S3_PUT_PART, .address = address, .file = part};
     int rc = failpoint("s3.part") ? err_set(err, ERR_UPSTREAM, "a test pretends that S3 is away")
                                   : s3_run(upload->job, &request, &answer, err);
     if (rc == OK)
-        buf_printf(&upload->list, "<Part><PartNumber>%d</PartNumber><ETag>%s</ETag></Part>", number, answer.etag);
+        buf_printf(&upload->list, "<Part><PartNumber>%d</PartNumber><ETag>%s</ETag></Part>", number, answer.result);
     return rc;
 }
 
@@ -177,7 +190,7 @@ static int end(struct upload *upload, const char *list, struct err *err)
     struct s3_answer answer;
     snprintf(address, sizeof address, "%s?uploadId=%s", upload->address, upload->id);
     const struct s3_request request = {
-        .method = list != NULL ? "POST" : "DELETE", .address = address, .text = list, .is_last_deed = list == NULL};
+        .action = list != NULL ? S3_COMPLETE_UPLOAD : S3_ABORT_UPLOAD, .address = address, .text = list};
     return s3_run(upload->job, &request, &answer, err);
 }
 
@@ -200,79 +213,20 @@ static int put_in_parts(struct upload *upload, struct err *err)
 
 /* ---- Putting one there ---- */
 
-/* What is kept elsewhere, since the configuration was another, is left there. */
-static json_t *kept_names(struct auto_job *job)
-{
-    char base[AUTO_URL_MAX];
-    put_base(job->config, base);
-    json_t *names = json_object_get(job->status, KEPT);
-    if (!json_is_array(names) || strcmp(json_str(job->status, KEPT_IN, ""), base) != 0) {
-        names = json_array();
-        json_object_set_new(job->status, KEPT, names);
-        json_object_set_new(job->status, KEPT_IN, json_string(base));
-    }
-    return names;
-}
-
 static int put(struct auto_job *job, struct err *err)
 {
     struct upload upload = {.job = job, .part_size = failpoint("s3.small_parts") ? PART_MIN : PART_SIZE};
     struct s3_answer answer;
     url(job->config, job->file_name, upload.address);
-    const struct s3_request whole = {
-        .method = "PUT", .address = upload.address, .file = &job->file, .makes_object = true};
-    bool is_small = job->file.size <= upload.part_size;
+    const struct s3_request whole = {.action = S3_PUT, .address = upload.address, .file = &job->file};
+    bool is_small = job->file.size <= upload.part_size && !failpoint("s3.always_in_parts");
     if (job->file.size / PARTS_MAX >= upload.part_size)
         upload.part_size = job->file.size / PARTS_MAX + 1;
     int rc = is_small ? s3_run(job, &whole, &answer, err) : put_in_parts(&upload, err);
     buf_close(&upload.list);
     if (rc == OK)
-        json_array_append_new(kept_names(job), json_string(job->file_name));
+        s3_note_saved(job);
     return rc;
 }
 
-/* ---- Removing ---- */
-
-static int delete_at(struct auto_job *job, const char *address, struct err *err)
-{
-    struct s3_answer answer;
-    return s3_run(job, &(struct s3_request){.method = "DELETE", .address = address}, &answer, err);
-}
-
-static int delete_object(struct auto_job *job, const char *name, struct err *err)
-{
-    char address[AUTO_URL_MAX];
-    url(job->config, name, address);
-    return delete_at(job, address, err);
-}
-
-/* What is not there is deleted without an error. */
-static int delete_left(struct auto_job *job, struct err *err)
-{
-    char base[AUTO_URL_MAX];
-    json_t *address;
-    size_t i;
-    int rc = OK;
-    put_base(job->config, base);
-    json_array_foreach(json_object_get(job->status, AUTO_LEFT), i, address)
-    {
-        if (rc == OK && strncmp(json_string_value(address), base, strlen(base)) == 0)
-            rc = delete_at(job, json_string_value(address), err);
-    }
-    return rc;
-}
-
-static int trim(struct auto_job *job, struct err *err)
-{
-    json_t *names = kept_names(job);
-    size_t retain = (size_t)json_int(job->config, "retain", 1);
-    int rc = delete_left(job, err);
-    while (rc == OK && json_array_size(names) > retain) {
-        rc = delete_object(job, json_string_value(json_array_get(names, 0)), err);
-        if (rc == OK)
-            json_array_remove(names, 0);
-    }
-    return rc;
-}
-
-const struct auto_place auto_place_s3 = {.type = "aws-s3", .check = check, .url = url, .put = put, .trim = trim};
+const struct auto_place auto_place_s3 = {.type = "aws-s3", .check = check, .url = url, .put = put, .trim = s3_trim};

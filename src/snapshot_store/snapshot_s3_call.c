@@ -1,28 +1,54 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* snapshot_s3_call.c — see snapshot_s3_private.h. */
+/* snapshot_s3_call.c — sends one request to S3, and checks that the response confirms it. */
 #include <openssl/evp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "aws/keys.h"
+#include "aws/identity.h"
 #include "http/curl.h"
+#include "base/clock.h"
 #include "base/encoding.h"
+#include "base/failpoint.h"
 #include "base/json.h"
+#include "base/utf8.h"
 #include "snapshot_store/snapshot_s3_private.h"
 
-#define CONNECT_MS  10000L
-#define STALLED_S   60L /* so long without a byte: given up */
-#define LAST_DEED_S 5L
-#define READ_SIZE   (64u << 10)
+#define CONNECT_MS       10000L
+#define STALLED_MS       60000 /* without a byte in either direction */
+#define ABORT_STALLED_MS 5000  /* an upload is aborted even when the job is off, so somebody may be waiting */
+#define TEST_STALLED_MS  3000
+#define WITHOUT_FILE_MS  1800000L /* S3 sends blanks while it completes an upload, which can take several minutes */
+#define READ_SIZE        (64u << 10)
+
+/* S3 may send its 200 before it knows the result, and other servers send 200 for anything. So a status is not enough. */
+static const struct action {
+    const char *name, *method;
+    bool makes_object;   /* then the request says how the object is encrypted */
+    const char *element; /* of the body, that confirms it; NULL: the body must be empty */
+    bool needs_etag;     /* as a header */
+    const char *gone;    /* the error code that means that there is nothing to delete */
+} actions[] = {
+    [S3_PUT] = {"PutObject", "PUT", .makes_object = true, .needs_etag = true},
+    [S3_HEAD] = {"HeadObject", "HEAD"},
+    [S3_DELETE] = {"DeleteObject", "DELETE", .gone = "NoSuchKey"},
+    [S3_BEGIN_UPLOAD] = {"CreateMultipartUpload", "POST", .makes_object = true, .element = "UploadId"},
+    [S3_PUT_PART] = {"UploadPart", "PUT", .needs_etag = true},
+    [S3_COMPLETE_UPLOAD] = {"CompleteMultipartUpload", "POST", .element = "ETag"},
+    [S3_ABORT_UPLOAD] = {"AbortMultipartUpload", "DELETE", .gone = "NoSuchUpload"},
+};
 
 struct call {
     struct auto_job *job;
     const struct s3_request *request;
+    const struct action *action;
     CURL *curl;
     struct curl_slist *headers;
-    off_t at; /* of the file */
+    off_t at;         /* of the file */
+    curl_off_t moved; /* bytes in both directions */
+    int64_t moved_ms, stalled_ms;
+    bool has_stalled;
     struct buf answer;
 };
 
@@ -48,40 +74,36 @@ static int seek_file(void *arg, curl_off_t offset, int origin)
     return CURL_SEEKFUNC_OK;
 }
 
+/* libcurl's own check of the speed would give up on a response that consists of a blank every few seconds. */
 static int watch(void *arg, curl_off_t down_total, curl_off_t down, curl_off_t up_total, curl_off_t up)
 {
-    const struct call *call = arg;
-    (void)down_total, (void)down, (void)up_total, (void)up;
-    return *call->job->is_off && !call->request->is_last_deed;
+    struct call *call = arg;
+    (void)down_total, (void)up_total;
+    if (down + up != call->moved) {
+        call->moved = down + up;
+        call->moved_ms = clock_steady_ms();
+    }
+    call->has_stalled = clock_steady_ms() - call->moved_ms > call->stalled_ms;
+    return call->has_stalled || (*call->job->is_off && call->request->action != S3_ABORT_UPLOAD);
 }
 
 static void add_header(struct call *call, const char *name, const char *value)
 {
-    struct buf line = BUF_INIT;
-    buf_printf(&line, "%s: %s", name, value);
-    call->headers = curl_slist_append(call->headers, buf_str(&line));
-    buf_close(&line);
+    aws_add_header(&call->headers, name, value);
 }
 
-/* The configuration's, or who this server is in AWS. */
-static int set_credentials(struct call *call, struct err *err)
+static int sign(struct call *call, struct err *err)
 {
-    const json_t *config = call->job->config;
-    struct aws_keys keys = {.access_key = json_str(config, "aws_access_key_id", ""),
-                            .secret_key = json_str(config, "aws_secret_access_key", ""),
-                            .token = json_str(config, "aws_session_token", "")};
-    char signing[80];
+    const struct aws_account account = s3_account(call->job->config);
+    struct aws_target target;
+    struct aws_keys keys;
     struct arena arena;
     arena_init(&arena);
-    int rc = aws_keys_are_whole(&keys) ? OK : aws_keys_find(&arena, &keys, err);
-    if (rc == OK) {
-        snprintf(signing, sizeof signing, "aws:amz:%s:s3", json_str(config, "aws_s3_region", S3_REGION));
-        curl_easy_setopt(call->curl, CURLOPT_AWS_SIGV4, signing);
-        curl_easy_setopt(call->curl, CURLOPT_USERNAME, keys.access_key);
-        curl_easy_setopt(call->curl, CURLOPT_PASSWORD, keys.secret_key);
-        if (keys.token[0] != '\0')
-            add_header(call, "X-Amz-Security-Token", keys.token);
-    }
+    int rc = aws_target_of(&account, AWS_S3, &target, err);
+    if (rc == OK)
+        rc = aws_account_keys(&arena, &account, NULL, &keys, err);
+    if (rc == OK)
+        aws_sign(call->curl, &target, &keys, &call->headers);
     arena_close(&arena);
     return rc;
 }
@@ -111,21 +133,26 @@ static void set_body(struct call *call)
         curl_easy_setopt(curl, CURLOPT_SEEKFUNCTION, seek_file);
         curl_easy_setopt(curl, CURLOPT_SEEKDATA, call);
         curl_easy_setopt(curl, CURLOPT_INFILESIZE_LARGE, (curl_off_t)request->file->size);
-    } else if (strcmp(request->method, "POST") == 0) {
+    } else if (strcmp(call->action->method, "POST") == 0) {
         curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE, (long)strlen(text));
         curl_easy_setopt(curl, CURLOPT_COPYPOSTFIELDS, text);
     }
-    curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, request->method);
-    add_header(call, "Content-Type", request->makes_object ? "application/gzip" : "application/octet-stream");
-    if (request->makes_object)
+    curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, call->action->method);
+    if (request->action == S3_HEAD)
+        curl_easy_setopt(curl, CURLOPT_NOBODY, 1L);
+    add_header(call, "Content-Type", call->action->makes_object ? "application/gzip" : "application/octet-stream");
+    if (call->action->makes_object)
         set_encryption(call);
 }
 
 static void call_open(struct call *call)
 {
-    CURL *curl = call->curl = curl_call_new(HOST_UNRESTRICTED, call->request->address, CONNECT_MS, 0, &call->answer);
-    curl_easy_setopt(curl, CURLOPT_LOW_SPEED_LIMIT, 1L);
-    curl_easy_setopt(curl, CURLOPT_LOW_SPEED_TIME, call->request->is_last_deed ? LAST_DEED_S : STALLED_S);
+    const struct s3_request *request = call->request;
+    CURL *curl = call->curl = aws_curl_new(HOST_UNRESTRICTED, request->address, CONNECT_MS,
+                                           request->file != NULL ? 0 : WITHOUT_FILE_MS, &call->answer);
+    call->stalled_ms = failpoint("s3.impatient")            ? TEST_STALLED_MS
+                       : request->action == S3_ABORT_UPLOAD ? ABORT_STALLED_MS
+                                                            : STALLED_MS;
     curl_easy_setopt(curl, CURLOPT_NOPROGRESS, 0L);
     curl_easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, watch);
     curl_easy_setopt(curl, CURLOPT_XFERINFODATA, call);
@@ -139,35 +166,69 @@ static void call_close(struct call *call)
     buf_close(&call->answer);
 }
 
-/* What stands between <name> and </name>, on one line; "" when it is not there. */
-static void take_element(const char *text, const char *name, char *ret, size_t size)
+/* ---- The response ---- */
+
+/* "" if there is no such element, or no XML. */
+static void copy_element(const struct aws_xml *xml, const char *name, char ret[S3_TEXT_MAX])
 {
-    char open[32], close[32];
-    snprintf(open, sizeof open, "<%s>", name);
-    snprintf(close, sizeof close, "</%s>", name);
-    const char *begin = strstr(text, open), *end = begin != NULL ? strstr(begin, close) : NULL;
-    size_t len = 0;
-    if (end != NULL)
-        for (begin += strlen(open); begin < end && len + 1 < size; begin++)
-            ret[len++] = (unsigned char)*begin < ' ' || *begin == 0x7f ? ' ' : *begin;
-    ret[len] = '\0';
+    snprintf(ret, S3_TEXT_MAX, "%s", xml != NULL ? aws_xml_text(xml, name) : "");
+    utf8_mend(ret);
+    for (char *c = ret; *c != '\0'; c++)
+        if ((unsigned char)*c < ' ' || *c == 0x7f)
+            *c = ' ';
 }
 
-/* S3 may find an error only after it has answered with 200. */
-static int perform(struct call *call, struct err *err)
+static bool take_confirmation(struct call *call, const char *body, const struct aws_xml *xml, char ret[S3_TEXT_MAX])
 {
-    char code[64], message[S3_TEXT_MAX];
-    long status = 0;
-    curl_easy_setopt(call->curl, CURLOPT_HTTPHEADER, call->headers);
-    CURLcode result = curl_easy_perform(call->curl);
-    if (result != CURLE_OK)
-        return err_set(err, ERR_UPSTREAM, "cannot reach S3: %s", curl_easy_strerror(result));
-    curl_easy_getinfo(call->curl, CURLINFO_RESPONSE_CODE, &status);
-    if (status / 100 == 2 && strstr(buf_str(&call->answer), "<Error>") == NULL)
+    struct curl_header *etag;
+    if (call->action->element != NULL) {
+        copy_element(xml, call->action->element, ret);
+        return ret[0] != '\0';
+    }
+    if (curl_easy_header(call->curl, "ETag", 0, CURLH_HEADER, -1, &etag) == CURLHE_OK)
+        snprintf(ret, S3_TEXT_MAX, "%s", etag->value);
+    return body[0] == '\0' && (ret[0] != '\0' || !call->action->needs_etag);
+}
+
+static int judge(struct call *call, const char *body, const struct aws_xml *xml, struct s3_answer *answer,
+                 struct err *err)
+{
+    char code[S3_TEXT_MAX], message[S3_TEXT_MAX];
+    bool is_error = xml != NULL && aws_xml_only_text(xml, "Error") != NULL;
+    if (answer->status / 100 == 2 && !is_error)
+        return take_confirmation(call, body, xml, answer->result)
+                   ? OK
+                   : err_set(err, ERR_UPSTREAM, "S3 answered with HTTP status %ld, but did not confirm %s",
+                             answer->status, call->action->name);
+    copy_element(xml, "Code", code);
+    copy_element(xml, "Message", message);
+    if (answer->status == 404 && call->action->gone != NULL && strcmp(code, call->action->gone) == 0)
         return OK;
-    take_element(buf_str(&call->answer), "Code", code, sizeof code);
-    take_element(buf_str(&call->answer), "Message", message, sizeof message);
-    return err_set(err, ERR_UPSTREAM, "S3 answered with HTTP status %ld: %s %s", status, code, message);
+    return err_set(err, ERR_UPSTREAM, "S3 answered with HTTP status %ld: %.63s %s", answer->status, code, message);
+}
+
+static int read_answer(struct call *call, struct s3_answer *answer, struct err *err)
+{
+    struct aws_xml *xml = NULL;
+    const char *body = buf_str(&call->answer);
+    body += strspn(body, " \t\r\n");
+    curl_easy_getinfo(call->curl, CURLINFO_RESPONSE_CODE, &answer->status);
+    if (aws_xml_parse(body, strlen(body), &xml, NULL) != OK)
+        xml = NULL;
+    int rc = judge(call, body, xml, answer, err);
+    aws_xml_free(xml);
+    return rc;
+}
+
+static int perform(struct call *call, struct s3_answer *answer, struct err *err)
+{
+    curl_easy_setopt(call->curl, CURLOPT_HTTPHEADER, call->headers);
+    call->moved_ms = clock_steady_ms();
+    CURLcode result = curl_easy_perform(call->curl);
+    if (result == CURLE_OK)
+        return read_answer(call, answer, err);
+    return err_set(err, ERR_UPSTREAM, "cannot reach S3: %s",
+                   curl_easy_strerror(call->has_stalled ? CURLE_OPERATION_TIMEDOUT : result));
 }
 
 /* ---- The body's sums ---- */
@@ -243,19 +304,14 @@ static int add_sums(struct call *call, struct err *err)
 
 int s3_run(struct auto_job *job, const struct s3_request *request, struct s3_answer *ret_answer, struct err *err)
 {
-    struct call call = {.job = job, .request = request};
-    struct curl_header *etag;
+    struct call call = {.job = job, .request = request, .action = &actions[request->action]};
+    *ret_answer = (struct s3_answer){0};
     call_open(&call);
     int rc = add_sums(&call, err);
     if (rc == OK)
-        rc = set_credentials(&call, err);
+        rc = sign(&call, err);
     if (rc == OK)
-        rc = perform(&call, err);
-    *ret_answer = (struct s3_answer){.etag = ""};
-    if (rc == OK && curl_easy_header(call.curl, "ETag", 0, CURLH_HEADER, -1, &etag) == CURLHE_OK)
-        snprintf(ret_answer->etag, sizeof ret_answer->etag, "%s", etag->value);
-    if (rc == OK)
-        take_element(buf_str(&call.answer), "UploadId", ret_answer->upload_id, sizeof ret_answer->upload_id);
+        rc = perform(&call, ret_answer, err);
     call_close(&call);
     return rc;
 }

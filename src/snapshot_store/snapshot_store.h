@@ -13,7 +13,10 @@
 
 #define AUTO_SUFFIX  ".snap"
 #define AUTO_URL_MAX 4096
-#define AUTO_LEFT    "left" /* of the status: addresses that runs without a good end may have left something at */
+/* Of the status: addresses of runs without a confirmed end, the oldest first. Each may hold a whole snapshot. */
+#define AUTO_LEFT "left"
+/* Of a configuration: it was created in format 8 or later, so AWS's variables may choose its endpoint. */
+#define AUTO_USES_ENDPOINT_VARIABLES "uses_endpoint_variables"
 
 /* One snapshot that is to be put somewhere. */
 struct auto_job {
@@ -33,9 +36,9 @@ struct auto_place {
     int (*probe)(const json_t *config, struct err *err);
     /* Where a snapshot of that name will be, for people. */
     void (*url)(const json_t *config, const char *file_name, char ret[AUTO_URL_MAX]);
-    /* Puts it there, whole or not at all. */
+    /* Puts it there, whole or not at all. OK only if the store has confirmed it. */
     int (*put)(struct auto_job *job, struct err *err);
-    /* Removes the oldest beyond `retain`, and what is there of AUTO_LEFT. */
+    /* Removes the snapshots that have `retain` newer, confirmed ones, and drops them from AUTO_LEFT. */
     int (*trim)(struct auto_job *job, struct err *err);
 };
 

@@ -9,8 +9,6 @@
 #include "core/engine/request.h"
 #include "sys/handlers.h"
 
-#define FILE_PREFIX "vault-snapshot"
-
 const struct field sys_snapshot_auto_fields[] = {
     {"interval", FIELD_DURATION, "How often to save a snapshot."},
     {"retain", FIELD_INT, "How many snapshots to keep. Default: 1."},
@@ -20,7 +18,7 @@ const struct field sys_snapshot_auto_fields[] = {
     {"local_max_space", FIELD_INT, "The maximum size of all snapshots in a local directory, in bytes."},
     {"aws_s3_bucket", FIELD_LINE, "The S3 bucket."},
     {"aws_s3_region", FIELD_LINE, "The region of the bucket. Default: us-east-1."},
-    {"aws_s3_endpoint", FIELD_LINE, "The host of an S3-compatible service. Default: AWS."},
+    {"aws_s3_endpoint", FIELD_LINE, "The host of an S3-compatible service. Default: AWS_ENDPOINT_URL_S3, or AWS."},
     {"aws_s3_disable_tls", FIELD_BOOL, "Whether to use HTTP without TLS."},
     {"aws_s3_force_path_style", FIELD_BOOL, "Whether to put the bucket's name into the path instead of the host name."},
     {"aws_s3_server_side_encryption", FIELD_BOOL, "Whether S3 encrypts the snapshots with keys that it manages."},
@@ -50,6 +48,7 @@ int sys_snapshot_auto_read(struct request *req)
     json_object_del(shown, "aws_access_key_id");
     json_object_del(shown, "aws_secret_access_key");
     json_object_del(shown, "aws_session_token");
+    snapshot_auto_hide_marks(shown);
     reply_data(req, shown);
     return OK;
 }
@@ -59,7 +58,7 @@ int sys_snapshot_auto_write(struct request *req)
     json_t *config = NULL;
     int rc = snapshot_auto_read(req, capture(req, "name"), &config);
     if (rc == ERR_NOTFOUND)
-        config = json_pack("{s:i, s:s}", "retain", 1, "file_prefix", FILE_PREFIX);
+        config = snapshot_auto_new(req);
     else if (rc != OK)
         return rc;
     for (const struct field *field = sys_snapshot_auto_fields; field->name != NULL; field++)

@@ -336,6 +336,8 @@ class Sink(Service):
         return bytes(body)
 
     def respond(self, request: Request) -> Response:
+        if "uploadId" in request.path and request.command == "POST":
+            return 200, b"<CompleteMultipartUploadResult><ETag>e</ETag></CompleteMultipartUploadResult>"
         if request.command == "POST":
             return 200, b"<InitiateMultipartUploadResult><UploadId>u</UploadId></InitiateMultipartUploadResult>"
         if request.command != "PUT":

@@ -30,6 +30,24 @@ const struct upgrade_rule upgrade_aws_rules[] = {
      .path = "seal-status",
      .affects = has_awskms_seal,
      .affects_mount = is_in_root},
+    {.id = "snapshot-s3-confirmation",
+     .from = UP_TO_0C1B5559,
+     .change = "A scheduled snapshot counts as saved, and an old one as deleted, only if S3's response confirms it. Any "
+               "200 used to count, even a web page. An object that is already missing no longer stops retention.",
+     .advice = "If a schedule begins to fail, check that its bucket has any snapshots.",
+     .page = "operating/snapshots.md#s3"},
+    {.id = "snapshot-s3-restored",
+     .from = UP_TO_0C1B5559,
+     .change = "A snapshot in S3 that is restored, or whose upload was not confirmed, stays until `retain` newer ones are "
+               "saved. The next run used to delete it.",
+     .page = "operating/snapshots.md#s3"},
+    {.id = "snapshot-s3-endpoint",
+     .from = UP_TO_0C1B5559,
+     .change = "A schedule without `aws_s3_endpoint` that is created after the upgrade follows the server's "
+               "`AWS_ENDPOINT_URL_S3`, `AWS_ENDPOINT_URL`, `AWS_USE_FIPS_ENDPOINT` and `AWS_USE_DUALSTACK_ENDPOINT`. "
+               "Existing schedules still ignore them.",
+     .advice = "To ignore them in a new schedule, set `aws_s3_endpoint`.",
+     .page = "operating/snapshots.md#s3"},
     {.id = "ca-bundle-variable",
      .from = UP_TO_0C1B5559,
      .change = "Calls to AWS also trust the CAs in the server's `AWS_CA_BUNDLE`, which was ignored."},

@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "base/format.h"
 #include "base/json.h"
 #include "base/text.h"
 #include "core/engine/request.h"
@@ -11,6 +12,7 @@
 #include "snapshot_store/snapshot_store.h"
 #include "storage/txn/txn.h"
 
+#define FILE_PREFIX     "vault-snapshot"
 #define FILE_PREFIX_MAX 128
 #define RETAIN_MAX      10000
 #define INTERVAL_S_MIN  1
@@ -38,6 +40,20 @@ int snapshot_auto_read(struct request *req, const char *name, json_t **ret_confi
 }
 
 /* ---- Writing ---- */
+
+/* Schedules from before 2.6 ignored AWS's endpoint variables, and must go on saving where they did. */
+json_t *snapshot_auto_new(struct request *req)
+{
+    json_t *config = json_pack("{s:i, s:s}", "retain", 1, "file_prefix", FILE_PREFIX);
+    if (request_format(req) >= FORMAT_2_6)
+        json_object_set_new(config, AUTO_USES_ENDPOINT_VARIABLES, json_true());
+    return config;
+}
+
+void snapshot_auto_hide_marks(json_t *config)
+{
+    json_object_del(config, AUTO_USES_ENDPOINT_VARIABLES);
+}
 
 static int check_file_prefix(struct request *req, const char *prefix)
 {

@@ -85,12 +85,15 @@ static int save(struct core *core, struct auto_job *job, const struct auto_place
     rc = place->put(job, err);
     (void)failpoint("snapshot.after_put");
     close(job->file.fd);
-    if (rc == OK && place->trim(job, err) == OK)
-        json_object_del(job->status, AUTO_LEFT);
+    if (rc == OK)
+        (void)place->trim(job, err);
     return rc;
 }
 
-/* The run that was to put something at `url` was cut short, or failed, maybe with the answer alone. */
+/*
+ * The run that was to save `url` has no recorded success. It may have saved it all the same: the answer may have been
+ * lost, or this very snapshot was restored, which contains the status of its own unfinished run.
+ */
 static void note_left(json_t *status)
 {
     json_t *url = json_object_get(status, "url"), *left = json_object_get(status, AUTO_LEFT);
