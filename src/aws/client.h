@@ -45,7 +45,7 @@ struct aws_account {
     const char *iam_endpoint;  /* "" for AWS's own */
     const char *sts_endpoint;
     const char *ec2_endpoint;
-    const char *kms_endpoint, *s3_endpoint; /* https:// may be left out */
+    const char *kms_endpoint, *s3_endpoint;                      /* https:// may be left out */
     const char *sts_region;                                      /* "" for `region` */
     const json_t *sts_fallback_endpoints, *sts_fallback_regions; /* lists of texts, of pairs if both are; or NULL */
     int64_t max_retries;                                         /* below zero: as we think right */
@@ -53,11 +53,11 @@ struct aws_account {
     struct host_access host;                                     /* what its owner may use of the server */
 
     /*
-     * Versions before 2.6 ignored these two, so a caller that existed then must not set them without a way back. With
-     * an identity, even an empty one, a setting or variable that cannot be honoured is an error instead of being skipped.
+     * Versions before 2.6 had neither of these, so an existing set-up may fail with them. With an identity, even an
+     * empty one, a setting or variable that cannot be honoured is an error instead of being skipped.
      */
     const struct aws_identity *identity; /* or NULL */
-    bool uses_endpoint_variables; /* AWS_ENDPOINT_URL, and except for IAM AWS_USE_..._ENDPOINT, are defaults */
+    bool uses_endpoint_variables;        /* AWS_ENDPOINT_URL, and except for IAM AWS_USE_..._ENDPOINT, are defaults */
 
     aws_key_refresh *refresh; /* as for aws_client_on_refused_key(); or NULL */
     const void *key_source;

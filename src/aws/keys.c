@@ -140,9 +140,12 @@ static const struct place {
     const char *name;
     int (*find)(const struct search *search, struct aws_keys *ret, struct err *err);
     bool depends_on_account;
-} places[] = {{"environment", find_in_env, false},     {"pod", find_in_pod, true},
-              {"file", find_in_file, true},            {"role", find_in_role, true},
-              {"container", find_in_container, false}, {"instance", find_in_instance, false}};
+} places[] = {{"environment", find_in_env, false},
+              {"pod", find_in_pod, true},
+              {"file", find_in_file, true},
+              {"role", find_in_role, true},
+              {"container", find_in_container, false},
+              {"instance", find_in_instance, false}};
 
 /* Accounts share a cached session, or a fetch that is under way, only if the source would treat them alike. */
 static const char *cache_name(const struct search *search)
@@ -151,7 +154,8 @@ static const char *cache_name(const struct search *search)
     const struct aws_identity *given = account->identity;
     if (!search->place->depends_on_account)
         return search->place->name;
-    const char *name = arena_join(search->arena, search->place->name, account->uses_endpoint_variables ? "+" : "", NULL);
+    const char *name =
+        arena_join(search->arena, search->place->name, account->uses_endpoint_variables ? "+" : "", NULL);
     if (given == NULL)
         return name;
     return arena_join(search->arena, name, "\n", aws_first_set(account->region, ""), "\n", given->shared_creds_filename,

@@ -7,12 +7,12 @@
 #define COFFER_AWS_PARTITION_H
 
 struct aws_partition {
-    const char *name;     /* as in ARNs: "aws-cn" */
-    const char *regions;  /* the prefix of its region names */
-    const char *domain;   /* regional services are at <service>.<region>.<domain> */
+    const char *name;              /* as in ARNs: "aws-cn" */
+    const char *regions;           /* the prefix of its region names */
+    const char *domain;            /* regional services are at <service>.<region>.<domain> */
     const char *dual_stack_domain; /* the same with IPv6, except for S3 */
-    const char *home;     /* the region of its global services, such as IAM */
-    const char *iam_host; /* NULL if IAM is addressed like any service of the home region */
+    const char *home;              /* the region of its global services, such as IAM */
+    const char *iam_host;          /* NULL if IAM is addressed like any service of the home region */
 };
 
 /* Returns the region's partition, or "aws" if no other matches. Never returns NULL. */

@@ -22,7 +22,7 @@
 #define WITHOUT_FILE_MS  1800000L /* S3 sends blanks while it completes an upload, which can take several minutes */
 #define READ_SIZE        (64u << 10)
 
-/* S3 may send its 200 before it knows the result, and other servers send 200 for anything. So a status is not enough. */
+/* S3 may send 200 before it knows the result, and other servers send 200 for anything: a status proves nothing. */
 static const struct action {
     const char *name, *method;
     bool makes_object;   /* then the request says how the object is encrypted */

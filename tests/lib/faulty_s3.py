@@ -44,7 +44,7 @@ STALL, LOST, SLOW = "stall", "done, but closed", "done, after blanks"
 
 
 class FaultyS3(Service):
-    """A missing object cannot be deleted, as on Google Cloud Storage."""
+    """Deleting a missing object gets 404, as on Google Cloud Storage."""
 
     keep_alive = True
 

@@ -155,7 +155,7 @@ def test_neither_a_missing_object_nor_one_that_cannot_be_deleted_holds_up_retent
     assert s3.urls("a") == [after["last_snapshot_url"], last["last_snapshot_url"]] and "AccessDenied" in last["last_snapshot_error"]
 
 
-@pytest.mark.parametrize("lookup", [{}, {("a/", "HeadObject"): "403"}], ids=["may read", "may not read"])
+@pytest.mark.parametrize("lookup", [pytest.param({}, marks=pytest.mark.exhaustive), {("a/", "HeadObject"): "403"}], ids=["may read", "may not read"])
 def test_a_store_may_confirm_a_deletion_with_200(nodes: Any, s3: FaultyS3, lookup: dict[tuple[str, str], str]) -> None:
     node = started(nodes)
     s3.deleted_status, s3.faults = 200, lookup
@@ -182,8 +182,8 @@ def test_only_a_schedule_that_is_created_after_the_upgrade_follows_the_endpoint_
     assert set(node.root.read(f"{CONFIG}/a").ok(200).data) < {*s3.config("a"), "retain", "file_prefix"}
 
 
-@pytest.mark.parametrize("variables, host", [
-    (["FIPS"], "s3-fips"), (["DUALSTACK"], "s3.dualstack"), pytest.param(["FIPS", "DUALSTACK"], "s3-fips.dualstack", marks=pytest.mark.exhaustive)])
+@pytest.mark.exhaustive
+@pytest.mark.parametrize("variables, host", [(["FIPS"], "s3-fips"), (["DUALSTACK"], "s3.dualstack"), (["FIPS", "DUALSTACK"], "s3-fips.dualstack")])
 def test_the_variables_for_fips_and_ipv6_choose_the_host(nodes: Any, s3: FaultyS3, variables: list[str], host: str) -> None:
     with Service() as proxy:  # it refuses every tunnel
         node = started(nodes, https_proxy=proxy.url, no_proxy="127.0.0.1", **{f"AWS_USE_{name}_ENDPOINT": "true" for name in variables})

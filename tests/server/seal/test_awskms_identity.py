@@ -43,7 +43,7 @@ def falling_back(node: Node) -> set[str]:
     return {finding["node_id"] for finding in findings if finding["kind"] == "seal_fallback"}
 
 
-@pytest.mark.parametrize("name", IDENTITIES)
+@pytest.mark.parametrize("name", [pytest.param(name, marks=[pytest.mark.exhaustive] * ("environment" in name or "AWS_" in name)) for name in IDENTITIES])
 def test_kms_is_called_as_the_identity_that_is_configured(nodes: Any, aws: KmsAndSts, name: str) -> None:
     node = nodes.node(**configure(aws, IDENTITIES[name]))
     assert signers(aws, node) == {IDENTITIES[name].principal}

@@ -23,8 +23,9 @@ const struct upgrade_rule upgrade_aws_rules[] = {
                "`shared_creds_profile`, half a key, an `AWS_PROFILE` without keys, `AWS_ROLE_ARN` without a token, and "
                "AWS's variables for endpoints and FIPS. It now tries them first. If they fail, it unseals as before, "
                "with the finding `seal_fallback`.",
-     .advice = "Remove those that you do not want. With a role of another account, give `kms_key_id` as an ARN, because "
-               "an alias names that account's key.",
+     .advice =
+         "Remove those that you do not want. With a role of another account, give `kms_key_id` as an ARN, because "
+         "an alias names that account's key.",
      .page = "operating/unsealing.md#aws-kms",
      .mount = "sys",
      .path = "seal-status",
@@ -32,14 +33,16 @@ const struct upgrade_rule upgrade_aws_rules[] = {
      .affects_mount = is_in_root},
     {.id = "snapshot-s3-confirmation",
      .from = UP_TO_0C1B5559,
-     .change = "A scheduled snapshot counts as saved, and an old one as deleted, only if S3's response confirms it. Any "
-               "200 used to count, even a web page. An object that is already missing no longer stops retention.",
+     .change =
+         "A scheduled snapshot counts as saved, and an old one as deleted, only if S3's response confirms it. Any "
+         "200 used to count, even a web page. An object that is already missing no longer stops retention.",
      .advice = "If a schedule begins to fail, check that its bucket has any snapshots.",
      .page = "operating/snapshots.md#s3"},
     {.id = "snapshot-s3-restored",
      .from = UP_TO_0C1B5559,
-     .change = "A snapshot in S3 that is restored, or whose upload was not confirmed, stays until `retain` newer ones are "
-               "saved. The next run used to delete it.",
+     .change =
+         "A snapshot in S3 that is restored, or whose upload was not confirmed, stays until `retain` newer ones are "
+         "saved. The next run used to delete it.",
      .page = "operating/snapshots.md#s3"},
     {.id = "snapshot-s3-endpoint",
      .from = UP_TO_0C1B5559,
@@ -56,8 +59,9 @@ const struct upgrade_rule upgrade_aws_rules[] = {
      .change = "A server starts with a `transit` seal that has no `token`, for a proxy that adds one."},
     {.id = "seal-plugin-key-id",
      .from = UP_TO_0C1B5559,
-     .change = "A seal plugin is asked to encrypt when Coffer checks for a new key. A plugin with two names for one key "
-               "caused a migration at each reload and change of leader."},
+     .change =
+         "A seal plugin is asked to encrypt when Coffer checks for a new key. A plugin with two names for one key "
+         "caused a migration at each reload and change of leader."},
     {.id = "aws-session-name",
      .from = UP_TO_A75B8110,
      .needs_action = true,
