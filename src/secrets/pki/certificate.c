@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/secret.h"
+#include "core/engine/warning_header.h"
 #include "crypto/x509_lint.h"
 #include "secrets/pki/extensions.h"
 #include "secrets/pki/pki_private.h"
@@ -166,7 +167,7 @@ static void check_names(struct request *req, X509 *certificate)
     if (at >= 0)
         X509_EXTENSION_set_critical(X509_get_ext(certificate, at), 1);
     else
-        reply_warn(req, "the certificate has neither a subject nor an alternative name, so Java cannot parse it");
+        reply_warn_in_header(req, "the certificate has neither a subject nor an alternative name: Java refuses it");
 }
 
 static int check_and_sign(struct request *req, X509 *certificate, bool is_by_role, EVP_MD_CTX *context)

@@ -227,9 +227,9 @@ def test_a_certificate_without_a_subject_has_critical_alternative_names_or_a_war
     for subject, is_critical in (seq(), True), (PLAIN_SUBJECT, False):
         assert parsed(verbatim(ca, subject, names)).extensions.get_extension_for_class(x509.SubjectAlternativeName).critical == is_critical
     for no_names in b"", seq(oid("551d11"), der(4, seq())):
-        assert "neither a subject" in str(verbatim(ca, seq(), no_names).ok(200).json["warnings"])
+        assert "neither a subject" in verbatim(ca, seq(), no_names).ok(200).headers["X-Coffer-Warning"]
     ca.write("pki/roles/nameless", **OPEN_ROLE, require_cn=False).ok(200)
-    assert "neither a subject" in str(ca.write("pki/issue/nameless").ok(200).json["warnings"])
+    assert "neither a subject" in ca.write("pki/issue/nameless").ok(200).headers["X-Coffer-Warning"]
     assert parsed(ca.write("pki/issue/nameless", ip_sans="192.0.2.1")).extensions.get_extension_for_class(x509.SubjectAlternativeName).critical
 
 
