@@ -166,18 +166,35 @@ def test_a_store_may_confirm_a_deletion_with_200(nodes: Any, s3: FaultyS3, looku
 
 # ---- Endpoints ----
 
+WITHOUT_ENDPOINT = {"aws_s3_endpoint": "", "aws_s3_force_path_style": False}
+
+
+def endpoint_variable(s3: FaultyS3) -> dict[str, str]:
+    """With a closed port as the proxy, so that a call to AWS's own host goes nowhere."""
+    return {"AWS_ENDPOINT_URL_S3": s3.url, "https_proxy": "http://127.0.0.1:1", "no_proxy": "127.0.0.1"}
+
+
+@pytest.mark.exhaustive
+def test_a_schedule_that_is_created_beside_an_older_member_ignores_the_endpoint_variable(nodes: Any, s3: FaultyS3) -> None:
+    cluster = nodes.cluster(3, binary=released.binary("0c1b5559"), env=endpoint_variable(s3)).ready()
+    newer = cluster.standbys()[0]
+    newer.binary = newer.default_binary()
+    newer.restart()
+    newer.unseal()
+    cluster.hand_over(newer)
+    assert "cannot reach S3" in run(newer, s3, **WITHOUT_ENDPOINT)["last_snapshot_error"]
+
+
 def test_only_a_schedule_that_is_created_after_the_upgrade_follows_the_endpoint_variable(nodes: Any, s3: FaultyS3) -> None:
-    closed_proxy = "http://127.0.0.1:1"  # so that a call to AWS's own host goes nowhere
-    node = nodes.node(binary=released.binary("0c1b5559"), env={"AWS_ENDPOINT_URL_S3": s3.url, "https_proxy": closed_proxy, "no_proxy": "127.0.0.1"})
+    node = nodes.node(binary=released.binary("0c1b5559"), env=endpoint_variable(s3))
     node.start()
-    without = {"aws_s3_endpoint": "", "aws_s3_force_path_style": False}
-    assert "cannot reach S3" in run(node.ready(), s3, **without)["last_snapshot_error"]
+    assert "cannot reach S3" in run(node.ready(), s3, **WITHOUT_ENDPOINT)["last_snapshot_error"]
     node.upgrade()
-    assert "cannot reach S3" in run(node, s3, **without)["last_snapshot_error"]
+    assert "cannot reach S3" in run(node, s3, **WITHOUT_ENDPOINT)["last_snapshot_error"]
 
     def create_again() -> str:  # the cluster raises its format shortly after the upgrade
         node.root.delete(f"{CONFIG}/a").ok(204)
-        return str(run(node, s3, **without)["last_snapshot_url"])
+        return str(run(node, s3, **WITHOUT_ENDPOINT)["last_snapshot_url"])
     assert [wait_for("a new schedule saves", create_again)] == s3.urls("a")
     assert set(node.root.read(f"{CONFIG}/a").ok(200).data) < {*s3.config("a"), "retain", "file_prefix"}
 
@@ -187,5 +204,5 @@ def test_only_a_schedule_that_is_created_after_the_upgrade_follows_the_endpoint_
 def test_the_variables_for_fips_and_ipv6_choose_the_host(nodes: Any, s3: FaultyS3, variables: list[str], host: str) -> None:
     with Service() as proxy:  # it refuses every tunnel
         node = started(nodes, https_proxy=proxy.url, no_proxy="127.0.0.1", **{f"AWS_USE_{name}_ENDPOINT": "true" for name in variables})
-        run(node, s3, aws_s3_endpoint="", aws_s3_force_path_style=False)
+        run(node, s3, **WITHOUT_ENDPOINT)
     assert proxy.asked == [f"backups.{host}.{REGION}.amazonaws.com:443"]
