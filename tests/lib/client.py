@@ -12,7 +12,7 @@ import urllib.parse
 
 import urllib3
 
-from . import settings
+from . import leaks, settings
 
 NoAnswer = urllib3.exceptions.HTTPError  # no connection, or it broke, or took too long
 ONCE = urllib3.Retry(total=None, connect=0, read=0, status=0, other=0, redirect=10)
@@ -102,8 +102,10 @@ class Client:
         url = self.address + (path if path.startswith("/") else "/v1/" + path)
         if query:
             url += ("&" if "?" in url else "?") + urllib.parse.urlencode(query, doseq=True)
-        return Answer(f"{method} {url}", connections(self.ca_file, time.monotonic() // WINDOW_S).request(
+        answer = Answer(f"{method} {url}", connections(self.ca_file, time.monotonic() // WINDOW_S).request(
             method, url, body=raw, headers=send, redirect=redirects, retries=ONCE, timeout=timeout or self.timeout))
+        leaks.note_exchange(path, send.get("X-Vault-Token"), body, answer)
+        return answer
 
     def read(self, path, **query):
         return self.request("GET", path, query=query)

@@ -4,15 +4,15 @@ import itertools
 import os
 import shutil
 import subprocess
-from collections.abc import Iterator
+from collections.abc import Generator, Iterator
 
 import pytest
 
-from . import released, settings
+from . import leaks, released, settings
 from .certs import Authority
 from .cluster import Cluster
 from .moto import Moto
-from .node import Bao, Node, node_class
+from .node import Bao, Coffer, Node, node_class
 from .production import CONFIG, LISTENER, Production
 from .strict_iam import StrictIam
 
@@ -35,6 +35,21 @@ def pytest_runtest_makereport(item):
             for log in sorted(made.folder.rglob("server.log")):
                 report.sections.append((str(log), "\n".join(log.read_text(errors="replace").splitlines()[-20:])))
     return report
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_call() -> Generator[None, None, None]:
+    try:
+        yield
+    finally:
+        found = leaks.in_replies()
+    assert not found, leaks.describe(found)
+
+
+@pytest.fixture(scope="module", autouse=True)
+def _collecting_secrets() -> Iterator[None]:
+    with leaks.collecting():
+        yield
 
 
 def pytest_collection_modifyitems(config, items):
@@ -60,7 +75,7 @@ def authority(tmp_path_factory):
 
 
 class _Nodes:
-    """Makes nodes and clusters, and stops them all; a node that crashed fails the test."""
+    """Makes nodes and clusters, and stops them all; a node that crashed, or has logged a secret, fails the test."""
 
     def __init__(self, folder, authority, request):
         self.folder, self.authority, self.made = folder, authority, []
@@ -95,6 +110,9 @@ class _Nodes:
         self.made.insert(0, made)  # the load balancer stops first
         return made.ready()
 
+    def _coffers(self) -> list[Node]:
+        return [node for made in self.made for node in (made.nodes if isinstance(made, Cluster) else [made]) if isinstance(node, Coffer)]
+
     def stop(self):
         problems = []
         for made in self.made:
@@ -102,6 +120,8 @@ class _Nodes:
                 made.stop()
             except AssertionError as problem:
                 problems.append(str(problem))
+        if found := [text for node in self._coffers() for text in leaks.in_files(node.folder)]:
+            problems.append(leaks.describe(found))
         assert not problems, "\n\n".join(problems)
 
 

@@ -13,7 +13,7 @@ import time
 
 import requests
 
-from . import settings
+from . import leaks, settings
 from .client import Client, NoAnswer
 from .faults import Faults
 from .process import Crashed, Process, wait_for
@@ -163,6 +163,8 @@ disable_mlock = true
         if token:
             full["VAULT_TOKEN"] = token
         full.update(env or {})
+        leaks.note(token)
+        leaks.note_arguments([str(arg) for arg in args])
         return subprocess.run([binary or self.binary, *[str(arg) for arg in args]], input=stdin, env=full, text=True,
                               capture_output=True, timeout=timeout * settings.PATIENCE, check=False)
 
