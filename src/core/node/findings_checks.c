@@ -26,6 +26,7 @@
 #define WARNING_PART      5
 #define WARNING_S_MAX     (INT64_C(30) * 86400)
 #define WARNING_BYTES_MAX (UINT64_C(10) << 30)
+#define WARNING_INODES    100
 
 struct check {
     struct core *core;
@@ -64,6 +65,10 @@ static void check_disk(struct check *check, const char *path)
         add_finding(check, FINDING_DISK, path,
                     json_sprintf("The disk of %s has %llu MiB left. Requests fail once it is full.", path,
                                  (unsigned long long)(left >> 20)));
+    else if (disk.f_files > 0 && disk.f_favail < WARNING_INODES)
+        add_finding(check, FINDING_DISK, path,
+                    json_sprintf("The disk of %s has %llu inodes left. Requests fail once it has none.", path,
+                                 (unsigned long long)disk.f_favail));
 }
 
 static bool is_stuck(struct cluster *cluster)

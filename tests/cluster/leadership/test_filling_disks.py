@@ -151,6 +151,7 @@ def test_a_lack_of_inodes_counts_as_a_full_disk_before_any_write_fails(nodes: An
             wait_for_room(standby, state)
     wait_for("no node may fail", lambda: autopilot(cluster)["failure_tolerance"] == 0)
     cluster.root.request("POST", "sys/storage/raft/snapshot", raw=snapshot).refused(503, "too few standbys")
+    wait_for("status names the cause", lambda: "0 inodes left" in leader.cli("status", token=cluster.root_token).stdout, every=0.5)
 
     use_up_inodes(standbys[0], 100)
     use_up_inodes(leader, 20)
