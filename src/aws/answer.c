@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "aws/client_private.h"
+#include "aws/echo.h"
 #include "base/str.h"
 
 #define ERROR_MESSAGE_MAX 300
@@ -96,7 +97,7 @@ static int read_failure(const struct buf *text, long status, struct aws_answer *
     }
     if (ret->code[0] == '\0') /* a proxy's error page, or a server that is not AWS */
         return err_set(err, code_of("", status), "the AWS endpoint answered with HTTP status %ld", status);
-    return err_set(err, code_of(ret->code, status), "%s: %s", ret->code, message);
+    return aws_cut_echo(err_set(err, code_of(ret->code, status), "%s: %s", ret->code, message), err);
 }
 
 int aws_answer_read(const struct buf *text, long status, struct aws_answer *ret, struct err *err)

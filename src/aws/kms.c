@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "aws/client_private.h"
+#include "aws/echo.h"
 #include "http/curl.h"
 #include "base/json.h"
 
@@ -33,7 +34,7 @@ static int read_answer(long status, const struct buf *text, json_t **ret_answer,
     int rc = err_set(err, status >= 500 ? ERR_UPSTREAM : ERR_INVALID, "KMS refuses: %.64s: %.300s",
                      hash != NULL ? hash + 1 : type, json_str(answer, "message", json_str(answer, "Message", "")));
     json_decref(answer);
-    return rc;
+    return aws_cut_echo(rc, err);
 }
 
 static int call_once(const struct aws_kms *kms, const char *action, const json_t *body, json_t **ret_answer,

@@ -8,6 +8,7 @@
 #include "base/json_text.h"
 #include "core/engine/ttl.h"
 #include "plugin_mount/call.h"
+#include "plugin_mount/echo.h"
 #include "plugin_mount/services.h"
 
 #define WARNINGS_MAX     100
@@ -77,6 +78,7 @@ int answer_check(struct request *req, const json_t *reply)
     if (text == NULL)
         return OK;
     int status = status_of(reply), code = code_of(status);
+    text = echo_mask(&req->arena, text, req->data);
     if (error_in_data(reply) != NULL || !is_listed_form(req) || status == 503)
         fail(req, code, "%s", text);
     else

@@ -16,6 +16,7 @@
 #include "core/context/metrics.h"
 #include "core/engine/lease.h"
 #include "plugin_mount/call.h"
+#include "plugin_mount/echo.h"
 
 #define REVOKE_AT_ONCE_MS 30000
 
@@ -39,13 +40,14 @@ static struct backend_call call_about(const struct request *req, const char *ope
 
 /* ---- Revoking ---- */
 
-static int send_revocation(struct request *req, struct plugin_instance *instance, void *call)
+static int send_revocation(struct request *req, struct plugin_instance *instance, void *arg)
 {
+    struct backend_call *call = arg;
     json_t *reply;
     int rc = backend_send(req, instance, call, &reply);
-    if (rc == OK && answer_error_text(reply) != NULL)
-        return fail(req, ERR_UPSTREAM, "%s", answer_error_text(reply));
-    return rc;
+    if (rc != OK || answer_error_text(reply) == NULL)
+        return rc;
+    return fail(req, ERR_UPSTREAM, "%s", echo_mask(&req->arena, answer_error_text(reply), call->data));
 }
 
 struct revoke_result secret_revoke(struct request *req, const struct ended_lease *lease)

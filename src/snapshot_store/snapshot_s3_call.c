@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "aws/echo.h"
 #include "aws/identity.h"
 #include "http/curl.h"
 #include "base/clock.h"
@@ -204,7 +205,8 @@ static int judge(struct call *call, const char *body, const struct aws_xml *xml,
     copy_element(xml, "Message", message);
     if (answer->status == 404 && call->action->gone != NULL && strcmp(code, call->action->gone) == 0)
         return OK;
-    return err_set(err, ERR_UPSTREAM, "S3 answered with HTTP status %ld: %.63s %s", answer->status, code, message);
+    err_set(err, ERR_UPSTREAM, "S3 answered with HTTP status %ld: %.63s %s", answer->status, code, message);
+    return aws_cut_echo(ERR_UPSTREAM, err);
 }
 
 static int read_answer(struct call *call, struct s3_answer *answer, struct err *err)
