@@ -4,8 +4,8 @@
 #include <string.h>
 
 /* The header and the parameters whose values are secret, as a quoted request spells them. */
-static const char *const secret_names[] = {"X-Amz-Security-Token:", "X-Amz-Security-Token=", "WebIdentityToken=",
-                                           "\"Plaintext\":"};
+static const char *const secret_names[] = {
+    "X-Amz-Security-Token:", "X-Amz-Security-Token=", "WebIdentityToken=", "\"Plaintext\":"};
 
 int aws_cut_echo(int rc, struct err *err)
 {

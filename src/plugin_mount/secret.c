@@ -10,6 +10,8 @@
  * A lease stores {"path", "issued", "secret", "data"}. The plugin expects all of that back, including the secret's
  * data.
  */
+#include <string.h>
+
 #include "base/failpoint.h"
 #include "base/json.h"
 #include "base/log.h"
@@ -47,7 +49,10 @@ static int send_revocation(struct request *req, struct plugin_instance *instance
     int rc = backend_send(req, instance, call, &reply);
     if (rc != OK || answer_error_text(reply) == NULL)
         return rc;
-    return fail(req, ERR_UPSTREAM, "%s", echo_mask(&req->arena, answer_error_text(reply), call->data));
+    json_t *credential = call->data_text != NULL ? json_read(call->data_text, strlen(call->data_text)) : NULL;
+    rc = fail(req, ERR_UPSTREAM, "%s", echo_mask(&req->arena, answer_error_text(reply), credential));
+    json_decref(credential);
+    return rc;
 }
 
 struct revoke_result secret_revoke(struct request *req, const struct ended_lease *lease)

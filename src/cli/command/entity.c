@@ -89,7 +89,8 @@ const struct command entity_commands[] = {
      "tokens.\n\n"
      "Nor does it end what they have read or unwrapped, wrapped responses, identity tokens, SSH and no_store "
      "certificates without a lease, or AWS sessions whose lease had ended: \"coffer audit search -to-rotate\" lists "
-     "those. Batch tokens that it created for others are not listed, and end only with -created. Those of logins with its secret IDs are "
+     "those. Batch tokens that it created for others are not listed, and end only with -created. Those of logins with "
+     "its secret IDs are "
      "not listed either, and work until they expire.\n\n"
      "$ coffer entity revoke -dry-run ann\n"
      "$ coffer entity revoke -mount=oidc ann@example.com\n",

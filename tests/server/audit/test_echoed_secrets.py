@@ -11,7 +11,7 @@ from xml.sax.saxutils import escape
 
 import pytest
 
-from lib import leaks
+from lib import leaks, probe
 from lib.importing import started
 from lib.node import Node
 from lib.plugin_programs import stanza
@@ -76,6 +76,14 @@ def test_a_secret_parameter_is_masked_in_a_plugins_error_and_another_is_not(node
     root.write("sys/mounts/p", type="scripted").ok(204)
     answer = root.write("p/x", **{name: secret}, role="no-such-role", error=f"no-such-role: cannot use {secret}, {secret}")
     assert f"no-such-role: cannot use {'*' * 32}, {'*' * 32}" in answer.errors[0]
+
+
+def test_a_credential_is_masked_in_a_plugins_error_about_its_revocation(nodes: Any) -> None:
+    node, echoed = audited(nodes, config_extra=stanza("secret", "scripted", "scripted")), "this one stays"  # the plugin's error
+    node.root.write("sys/mounts/p", type="scripted").ok(204)
+    lease = node.root.write("p/x", response=probe.secret(irrevocable=True) | {"data": {"password": echoed}}).ok(200).lease_id
+    node.root.write("sys/leases/revoke", lease_id=lease, sync=True).refused(400, "*" * len(echoed))
+    assert "cannot revoke a lease" in node.log_file.read_text() and echoed not in node.log_file.read_text()
 
 
 def test_only_a_key_that_is_spelled_exactly_as_in_the_list_is_not_hashed(nodes: Any) -> None:
