@@ -56,6 +56,22 @@ def examples_of(page):
     return examples
 
 
+def prerequisites_of(page: pathlib.Path) -> list[Example]:
+    """The examples that a how-to builds on. Its list "You need" links to them: sections of set-up.md, and whole how-tos."""
+    needs, found = re.search(r"^You need:\n\n(.*?)\n\n", page.read_text(), re.DOTALL | re.MULTILINE), []
+    links = re.findall(r"\]\(([\w-]+\.md)#?([\w-]*)\)", needs[1]) if needs and page.parent == HOW_TO else []
+    for name, heading in links:
+        if name == "set-up.md":
+            found.append(dict(zip(sections_of(HOW_TO / name), examples_of(HOW_TO / name), strict=True))[heading])
+        elif not heading:
+            found += examples_of(HOW_TO / name)
+    return found
+
+
+def sections_of(page: pathlib.Path) -> list[str]:
+    return [heading.lower().replace(" ", "-") for heading in re.findall(r"^## (.+)$", page.read_text(), re.MULTILINE)]
+
+
 def is_named(page):
     return str(page.relative_to(TOP))
 
@@ -193,8 +209,10 @@ def new_server(nodes, port=None, config=""):
     return node
 
 
-def follow(page, examples, node, request, place):
-    script = "set -eu\n" + "".join(f"{example.text}\necho '{END}'\n" for example in examples)
+def follow(page, examples, node, request, place, done=()):
+    """done: the examples that have run on this server before."""
+    before = "".join(f"{{\n{example.text}}} >/dev/null\n" for example in prerequisites_of(page) if example not in done)
+    script = "set -eu\n" + before + "".join(f"{example.text}\necho '{END}'\n" for example in examples)
     script = as_written(script, request) if page.parent.name == "how-to" else adapted(script, request, place)
     env = session_env(place, node)
     if "$ACTIONS_ID_TOKEN" in script:

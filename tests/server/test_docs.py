@@ -9,7 +9,7 @@ that readers do not see:
     <!-- not run: why -->
 
 No comment sets anything up. A page finds only what a development server has, the kv engine at secret/, and the reader's policy `admin`.
-A how-to says so if it needs that engine. Its commands run as they are written, with a password in the
+A how-to says so if it needs that engine, or what another how-to sets up. Its commands run as they are written, with a password in the
 place of …, on a machine that has the hosts and folders which they name (lib/own_machine.py). Only AWS is replaced, by moto's endpoints.
 """
 import json
@@ -42,6 +42,7 @@ from lib.manual import (  # noqa: F401 (fixtures)
     machine,
     new_server,
     place,
+    prerequisites_of,
     run,
     session_env,
 )
@@ -137,6 +138,20 @@ def test_the_examples_of_a_page_do_what_it_says(page, request, place):
     plugins = with_built_programs(block["text"] for _, block in blocks_of(page) if block["language"] == "hcl")
     node = None if has_own_server else new_server(request.getfixturevalue("nodes"), 443 if has_own_machine else None, plugins)
     follow(page, examples, node, request, place)
+
+
+@pytest.mark.long
+@pytest.mark.usefixtures("machine")
+def test_the_how_tos_work_one_after_the_other_on_one_server(nodes: Any, request: pytest.FixtureRequest, place: pathlib.Path) -> None:
+    """In the order of the index, but for Kubernetes, whose control plane is too slow to start twice."""
+    pages = [page for page in dict.fromkeys(page for page, _ in links_of(TOP / "docs/README.md"))
+             if page.parent == HOW_TO and page.name not in ("set-up.md", "kubernetes.md") and examples_of(page)]
+    node, done = new_server(nodes, 443), []
+    for page in pages:
+        if examples_of(page)[0] not in done:
+            follow(page, examples_of(page), node, request, place, done)
+            done += prerequisites_of(page) + examples_of(page)
+    assert len(pages) >= 11 and node.root.read("database/creds/shop-reader").status == 200
 
 
 def test_the_github_workflow_gets_its_fields_and_no_other_job_logs_in(actions_issuer: ActionsIssuer, nodes: Any, request: pytest.FixtureRequest,

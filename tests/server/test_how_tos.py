@@ -24,7 +24,7 @@ pytestmark = pytest.mark.coffer_only
 @pytest.mark.parametrize("page", sorted(TOP.glob("docs/*/how-to/*.md")), ids=lambda page: page.name)
 def test_a_how_to_says_when_it_needs_the_kv_engine(page: pathlib.Path) -> None:
     text = page.read_text()
-    assert not re.search(r"^coffer kv \w+ .*secret/", text, re.MULTILINE) or "- a kv engine at `secret/`" in text
+    assert not re.search(r"^coffer kv \w+ .*secret/", text, re.MULTILINE) or "- a kv engine at `secret/`" in text or "set-up.md#a-secret" in text
 
 
 def test_the_database_how_to_shows_the_sql_with_which_the_tests_prepare_the_database() -> None:

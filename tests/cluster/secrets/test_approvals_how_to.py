@@ -7,7 +7,18 @@ from dataclasses import dataclass
 
 import pytest
 
-from lib.manual import HOW_TO, Example, blocks_of, ends_as, examples_of, place, run, session_env, with_moto  # noqa: F401 (fixture)
+from lib.manual import (  # noqa: F401 (fixture)
+    HOW_TO,
+    Example,
+    blocks_of,
+    ends_as,
+    examples_of,
+    place,
+    prerequisites_of,
+    run,
+    session_env,
+    with_moto,
+)
 from lib.moto import Moto
 from lib.node import Node
 from lib.production import NAMESPACE, Production
@@ -45,7 +56,9 @@ class Reader:
 
 @pytest.fixture
 def reader(production: Production, place: pathlib.Path, request: pytest.FixtureRequest) -> Reader:  # noqa: F811
-    return Reader(production, place, request)
+    reader = Reader(production, place, request)
+    reader.follow(*prerequisites_of(PAGE))
+    return reader
 
 
 def key_ids(moto: Moto) -> list[str]:
