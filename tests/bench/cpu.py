@@ -41,7 +41,7 @@ def servers(options: argparse.Namespace) -> dict[str, tuple[type, str | None]]:
         found["other"] = Coffer, options.against
     if options.against == "peers" and (os.environ.get("VAULT_BIN") or conda.is_installed("vault")):
         found["Vault"] = Vault, Vault.default_binary()
-    return found | {commit: (Coffer, str(released.cached(commit, released.OPTIMIZED))) for commit in options.releases}
+    return found | {released.VERSIONS[commit]: (Coffer, str(released.cached(commit, released.OPTIMIZED))) for commit in options.releases}
 
 
 def start(stack: contextlib.ExitStack, cls: type, binary: str | None, options: argparse.Namespace) -> Site:
@@ -142,7 +142,7 @@ def measure_all(sites: dict[str, Site], options: argparse.Namespace) -> dict[str
 
 def save_sections(figures: dict[str, Row], options: argparse.Namespace) -> None:
     peers = {name: f"{name} {version(program)}" for name, (cls, program) in servers(options).items() if cls is not Coffer}
-    names = ["Coffer", *peers, *options.releases]
+    names = ["Coffer", *peers, *map(released.VERSIONS.get, options.releases)]
     caption = (f"Three nodes; {CONNECTIONS} connections; {options.seconds * options.rounds:g} s a figure; {' and '.join(peers.values())}.\n"
                "CPU time per request in µs, and in brackets as a multiple of Coffer's:")
     save("cpu", "\n".join([caption, "", *table_head(names), *(table_row(name, row, names) for name, row in figures.items())]))

@@ -408,7 +408,7 @@ def database_aims(ours: Users, theirs: Users | None, options: argparse.Namespace
 
 def run_databases(options: argparse.Namespace) -> tuple[list[str], dict[str, bool]]:
     servers: dict[str, NodeMaker] = {"Coffer": Coffer} | ({} if options.only_coffer else {"OpenBao": Bao})
-    servers |= {f"Coffer {commit}": functools.partial(Coffer, binary=released.cached(commit, released.OPTIMIZED)) for commit in options.releases}
+    servers |= {f"Coffer {released.VERSIONS[commit]}": functools.partial(Coffer, binary=released.cached(commit, released.OPTIMIZED)) for commit in options.releases}
     rows, aims = [], {}
     for dialect, login in ((DIALECTS[part], login) for part in options.parts if part in DIALECTS for login in options.privileges):
         name, found = dialect.cls.__name__, {}

@@ -19,6 +19,8 @@ RELEASES = [line for line in (TOP / "tests/releases.txt").read_text().splitlines
 FIRST, NEWEST = RELEASES[0], RELEASES[-1]
 # The newest storage format that each release reads.
 FORMATS = {"58f3790": 1, "a75b8110": 4, "a63f8f64": 5, "a40ff679": 6, "0533ff59": 6, "30cebe31": 6, "0c1b5559": 7}
+VERSIONS = {"58f3790": "2.0.0", "a75b8110": "2.1.0 (a75b8110)", "a63f8f64": "2.1.0", "a40ff679": "2.2.0", "0533ff59": "2.3.0",
+            "30cebe31": "2.4.0", "0c1b5559": "2.5.0"}
 BEFORE_2_2 = "a63f8f64"  # the last with format 5, and with the former messages for forwarding and elections
 BEFORE_2_3 = "a40ff679"  # the last with the former rules for hand-overs and busy nodes
 # The releases for tests of mixed clusters. They include the first release, since its log and format differ most.

@@ -408,7 +408,7 @@ static int replace_wait(struct request *req)
 
 static int extend_all(struct request *req, struct extension *extension)
 {
-    /* Waits up to a second, so that the extensions do not seem to be older than the quarantine. */
+    /* Times are whole seconds. Wait for the next one, so that extensions differ from renewals before the quarantine. */
     if (lease_now_s(req) < extension->before_s)
         wait_pause(1000 - core_time_ms(req->core) % 1000 + 1);
     int rc = site_waiting_since_ms(req->core) != 0 ? replace_wait(req) : OK;

@@ -64,7 +64,7 @@ bool expiry_release(struct expiry *expiry, const char *common);
 
 /* ---- expiry_reserve.c ---- */
 
-/* In a quarantine, starts a scan of it whenever the lease count quotas are counted anew. After expiry_release(). */
+/* Counts the held leases again whenever the lease count quotas are recounted. Call it after expiry_release(). */
 void expiry_reserve_if_due(struct expiry *expiry);
 
 /* ---- expiry_adopt.c ---- */

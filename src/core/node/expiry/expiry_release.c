@@ -58,8 +58,8 @@ static int release_all(struct expiry *expiry, const char *common, int64_t up_to_
 /* ---- Releasing entries from the quarantine ---- */
 
 /*
- * Releases a lease from the quarantine if a client revoked it, if it is a timer, or if it counts as renewed (grace.h).
- * It becomes due at once even in the last case, so that the worker tells the external system the new expiry.
+ * Makes a held lease due now if it must not wait for the operator: a client has revoked it, it is a timer, or a forced
+ * promotion has renewed it (grace.h). For a renewed lease, the worker then only tells its service the new expiry.
  */
 static int release_lease(struct request *req, const struct due *due)
 {
@@ -98,7 +98,7 @@ static int release_one(struct request *req, const struct due *due)
     json_t *entry;
     int64_t until_s;
     int rc = quarantine_until(req, &until_s);
-    /* Later entries are held only while a primary waits for its secondaries, and that wait checks each entry itself. */
+    /* An entry that fell due after the quarantine began is not held, so there is nothing to release. */
     if (rc != OK || due->when_s > until_s)
         return rc;
     if ((rc = txn_get(req->txn, due->entry, &entry)) != OK)

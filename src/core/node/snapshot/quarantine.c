@@ -22,7 +22,7 @@
 #include "storage/snapshot/restore.h"
 #include "storage/txn/batch.h"
 
-/* A quarantine that has not ended yet keeps its other effects. */
+/* If a quarantine is already on, its causes are kept, and the new one is added. */
 static void put_record(struct core *core, enum quarantine_cause cause, bool is_restore, struct buf *text)
 {
     struct txn *txn = NULL;

@@ -23,7 +23,7 @@
 struct core;
 struct request;
 
-/* Puts the record on top of an entry that ends a restore: a quarantine as of now. */
+/* Appends the record of a quarantine that begins now to the last log entry of a restore. */
 void quarantine_put_begin(struct core *core, enum quarantine_cause cause, struct buf *entry);
 /* The same in the entry of a forced promotion, which also renews what was alive at current_ms (grace.h). */
 int quarantine_put_promotion(struct core *core, int64_t current_ms, struct buf *entry, struct err *err) MUST_CHECK;
