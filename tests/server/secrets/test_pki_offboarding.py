@@ -126,6 +126,18 @@ def test_an_earlier_login_and_its_certificates_are_reported_and_it_cannot_be_ren
     assert REFUSED in team.errors(hers, "auth/token/renew-self", auth["client_token"])[0]
 
 
+@pytest.mark.parametrize("role", ["stored", "own"])
+def test_the_successors_of_her_certificate_are_refused_once_they_are_revoked_too(team: Team, role: str) -> None:
+    chain = [team.issue(role)]
+    for _ in range(2):
+        chain.append(team.issue(role, by=team.admin.within(team.name, team.post(chain[-1].identity).json()["auth"]["client_token"])))
+    team.revoke("-created")
+    assert [team.errors(one.identity) for one in chain] == [[REFUSED], [], []]
+    for one in chain[1:]:
+        team.admin.write("pki/revoke", serial_number=one.serial).ok(200)
+    assert [team.errors(one.identity) for one in chain] == [[REFUSED]] * 3
+
+
 def test_a_revoked_certificate_is_refused_with_another_signature_and_in_a_namespace_below(team: Team) -> None:
     hers = team.issue("own").identity
     r, s = decode_dss_signature(hers.certificate.signature)

@@ -133,7 +133,8 @@ const struct upgrade_rule upgrade_engine_rules[] = {
     {.id = "cert-revoked-entity",
      .from = UP_TO_0C1B5559,
      .change = "A `cert` login or renewal gets 400 if its certificate is from a `pki` mount, is revoked, and was "
-               "obtained by an entity that is revoked too. `entity revoke` and `audit search -entity` include the "
+               "obtained by an entity that is revoked too, or by a login with a credential that it created. `entity "
+               "revoke` and `audit search -entity` include the "
                "logins with certificates that the entity created.",
      .advice = "If a program still logs in with such a certificate, issue it a new one.",
      .page = "using/auth/cert.md#revoked-certificates",

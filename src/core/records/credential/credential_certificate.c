@@ -46,6 +46,7 @@ static int search_upwards(struct request *req, struct search *search)
 /*
  * Neither revocation is enough alone. A leased certificate is revoked when its token ends, and programs log in with
  * such certificates. And a server keeps the certificate that a person created for it, unless that was revoked too.
+ * The person also stands behind the successors that were obtained by logging in with their certificate.
  */
 int credential_check_certificate(struct request *req, const X509 *certificate, const json_t **ret_record)
 {
@@ -56,7 +57,7 @@ int credential_check_certificate(struct request *req, const X509 *certificate, c
         rc = origin_match_creators(req, search.record, &match);
     if (rc != OK)
         return rc;
-    if (match.is_revoked || (search.is_revoked && match.is_creator_revoked))
+    if (match.is_revoked || (search.is_revoked && (match.is_creator_revoked || match.has_their_secret_id)))
         return fail(req, ERR_INVALID, "the certificate is revoked, and so is the entity that obtained it");
     *ret_record = search.record;
     return OK;

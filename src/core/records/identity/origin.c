@@ -204,18 +204,29 @@ int credential_check_creator(struct request *req, const json_t *record)
     return origin_check(req, record);
 }
 
+static int add_revocation(struct request *req, const char *entity_id, json_t *revocations)
+{
+    json_t *revocation;
+    int rc = load_revocation(req, entity_id, &revocation);
+    if (revocation != NULL)
+        json_object_set(revocations, entity_id, revocation);
+    return rc;
+}
+
 int origin_match_creators(struct request *req, const json_t *origin, struct origin_match *ret_match)
 {
-    json_t *revocations = json_object(), *revocation;
+    json_t *revocations = json_object();
+    int rc = OK;
     request_own(req, revocations);
-    for (const json_t *at = creator_of(origin); at != NULL; at = creator_of(at)) {
-        int rc = load_revocation(req, entity_of(at), &revocation);
-        if (rc != OK)
-            return rc;
-        json_object_set(revocations, entity_of(at), revocation);
+    for (const json_t *at = creator_of(origin); rc == OK && at != NULL; at = creator_of(at)) {
+        const json_t *ids = json_list_at(at, SECRET_ID_CREATORS);
+        rc = add_revocation(req, entity_of(at), revocations);
+        for (size_t i = 0; rc == OK && i < json_array_size(ids); i++)
+            rc = add_revocation(req, json_string_value(json_array_get(ids, i)), revocations);
     }
-    *ret_match = origin_match(origin, revocations);
-    return OK;
+    if (rc == OK)
+        *ret_match = origin_match(origin, revocations);
+    return rc;
 }
 
 void origin_put_key(const json_t *origin, struct buf *key)

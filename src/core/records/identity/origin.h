@@ -58,7 +58,7 @@ struct origin_match {
 };
 /* Matches an origin against a set of entities. `revocations` maps entity ID → revocation record. */
 struct origin_match origin_match(const json_t *origin, const json_t *revocations);
-/* Matches an origin against the stored revocations of its creators. */
+/* Matches an origin against the stored revocations of its creators, and of those of their logins' credentials. */
 int origin_match_creators(struct request *req, const json_t *origin, struct origin_match *ret_match) MUST_CHECK;
 
 #endif
