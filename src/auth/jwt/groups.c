@@ -86,7 +86,7 @@ int jwt_check_group_denials(struct request *req, const json_t *role, const struc
 {
     const char *reason = why_unchecked(role, sources, claims), *policy = NULL;
     bool is_required = false;
-    int rc = reason != NULL ? login_find_group_denial(req, user, &policy) : OK;
+    int rc = reason != NULL ? login_find_group_denial(req, user, jwt_list_role_policies, &policy) : OK;
     if (rc != OK || policy == NULL)
         return rc;
     if ((rc = jwt_any_role_requires_groups(req, &is_required)) != OK)

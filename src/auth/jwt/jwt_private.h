@@ -79,6 +79,8 @@ bool jwt_role_is_device(const json_t *role);
 int jwt_role_load(struct request *req, const char *name, json_t **ret_role) MUST_CHECK;
 /* Whether a role of the mount has groups_claim and require_groups. May read every role. */
 int jwt_any_role_requires_groups(struct request *req, bool *ret_requires) MUST_CHECK;
+/* A login_policy_lister. Reads every role. */
+int jwt_list_role_policies(struct request *req, json_t *policies) MUST_CHECK;
 
 /* ---- claims.c: what a token says, and whether that will do. Errors are ERR_INVALID, with Vault's sentences. ---- */
 

@@ -56,6 +56,25 @@ int jwt_any_role_requires_groups(struct request *req, bool *ret_requires)
     return OK;
 }
 
+int jwt_list_role_policies(struct request *req, json_t *policies)
+{
+    json_t *names, *role, *policy;
+    size_t at;
+    int rc = mount_list(req, jwt_role_records.dir, &names);
+    if (rc != OK)
+        return rc;
+    request_own(req, names);
+    for (size_t i = 0; i < json_array_size(names); i++) {
+        if ((rc = jwt_role_load(req, json_string_value(json_array_get(names, i)), &role)) != OK)
+            return rc;
+        json_array_foreach(json_list_at(role, "token_policies"), at, policy) {
+            if (!json_list_has(policies, json_string_value(policy)))
+                json_array_append(policies, policy);
+        }
+    }
+    return OK;
+}
+
 /* ---- Checking ---- */
 
 /* As given, or else as stored; the default if that is empty. */

@@ -3,15 +3,22 @@
 #ifndef COFFER_CORE_ENGINE_LOGIN_DENIAL_H
 #define COFFER_CORE_ENGINE_LOGIN_DENIAL_H
 
+#include <jansson.h>
+
 #include "base/err.h"
 
 struct request;
 
+/* Adds the names of the policies that the mount's logins can give to their tokens. */
+typedef int login_policy_lister(struct request *req, json_t *names);
+
 /*
- * Finds a policy with a denial or a control group that the entity with this alias has only through the external groups
- * of req->mount. A login that reports no groups would remove it from all of the entity's tokens. ret_policy is its
- * name, owned by the request, or NULL if there is none.
+ * Finds a restricting policy that the entity with this alias has only through the external groups of req->mount. A
+ * policy restricts with a denial, a control group, or a rule that narrows one of the user's other policies. A login
+ * that reports no groups would remove it from all of the entity's tokens. ret_policy is its name, owned by the request,
+ * or NULL if there is none.
  */
-int login_find_group_denial(struct request *req, const char *alias, const char **ret_policy) MUST_CHECK;
+int login_find_group_denial(struct request *req, const char *alias, login_policy_lister *list_policies,
+                            const char **ret_policy) MUST_CHECK;
 
 #endif

@@ -21,6 +21,9 @@ RESTRICTIONS = {
     "old syntax": 'path "kv/prod" { policy = "deny" }',
     "no capabilities": 'path "kv/prod" { capabilities = [] }',
     "template": 'path "kv/{{identity.entity.metadata.team}}" { capabilities = ["deny"] }',
+    "narrower rule": 'path "kv/prod" { capabilities = ["list"] }',
+    "narrower prefix": 'path "kv/pr*" { capabilities = ["update"] }',
+    "wrapping": 'path "kv/*" {\n capabilities = ["read"]\n min_wrapping_ttl = "1m"\n}',
     "control group": controlled("kv/prod"),
 }
 
@@ -74,6 +77,13 @@ def test_a_role_without_groups_claim_lifts_no_restriction(admin: Client, policy:
     assert not company.bob_reads()
     company.login("plain", groups=["interns"]).refused(400, 'restrictions of policy "of-group"')
     assert company.is_member() and not company.bob_reads()
+
+
+@pytest.mark.parametrize("policy", ['path "kv/prod" { capabilities = ["read", "update"] }', 'path "kv/*" { capabilities = ["list"] }',
+                                    'path "*" { capabilities = ["list"] }', 'path "kv2/prod" { capabilities = ["list"] }'])
+def test_a_rule_that_narrows_nothing_refuses_no_login(admin: Client, policy: str) -> None:
+    company = Company(admin, policy)
+    assert company.bob_reads() and not company.login("plain").ok(200).warnings
 
 
 def test_the_denial_of_a_parent_group_is_not_lifted_either(admin: Client) -> None:

@@ -116,7 +116,8 @@ const struct upgrade_rule upgrade_login_rules[] = {
      .from = UP_TO_0C1B5559,
      .needs_action = true,
      .change = "If a role of the mount has `require_groups`, a login through a role without `groups_claim` is refused "
-               "when leaving the user's groups would lift a denial or a control group. It lifted them, also for the "
+               "when leaving the user's groups would lift a denial, a control group or a narrower rule. It lifted "
+               "them, also for the "
                "user's earlier tokens.",
      .advice = "Give each role the `groups_claim` and `require_groups=true`, or have the members of such groups use a "
                "role that has them.",
