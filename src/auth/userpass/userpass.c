@@ -238,10 +238,13 @@ static const struct route userpass_routes[] = {
     {"users/", OP_LIST, record_route_list, 0, "List the users.", list_fields, .records = &user_records},
     {USER, OP_READ, user_read, ROUTE_FOLDS, "Read a user, without the password.", user_fields, NULL},
     {USER, OP_UPDATE, user_write, ROUTE_FOLDS, "Create or update a user.", user_fields, record_route_exists,
-     &user_records},
+     &user_records,
+     .second_path_of = USER "/password " USER "/policies"},
     {USER, OP_DELETE, record_route_delete, ROUTE_FOLDS, "Delete a user.", user_fields, .records = &user_records},
-    {USER "/password", OP_UPDATE, password_write, ROUTE_FOLDS, "Set a user's password.", password_fields, NULL},
-    {USER "/policies", OP_UPDATE, policies_write, ROUTE_FOLDS, "Set a user's policies.", policies_fields, NULL},
+    {USER "/password", OP_UPDATE, password_write, ROUTE_FOLDS, "Set a user's password.", password_fields,
+     .second_path_of = USER},
+    {USER "/policies", OP_UPDATE, policies_write, ROUTE_FOLDS, "Set a user's policies.", policies_fields,
+     .second_path_of = USER},
     {0},
 };
 

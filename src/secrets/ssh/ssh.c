@@ -15,8 +15,10 @@ static const struct route routes[] = {
      "Delete a role; certificates and passwords already created with it stay valid.", NULL, NULL},
 
     /* Certificates. */
-    {"sign/@role", OP_UPDATE, ssh_sign, 0, "Sign an SSH public key.", ssh_sign_fields, NULL},
-    {"issue/@role", OP_UPDATE, ssh_issue, 0, "Generate an SSH key pair and sign it.", ssh_issue_fields, NULL},
+    {"sign/@role", OP_UPDATE, ssh_sign, 0, "Sign an SSH public key.", ssh_sign_fields,
+     .second_path_of = "issue/@role"},
+    {"issue/@role", OP_UPDATE, ssh_issue, 0, "Generate an SSH key pair and sign it.", ssh_issue_fields,
+     .second_path_of = "sign/@role"},
 
     /* Who signs. */
     {"config/ca", OP_READ, ssh_issuer_read, 0, "Read the default issuer.", NULL, NULL},

@@ -103,6 +103,8 @@ def write(admin: Client, text: str) -> Answer:
     (controlled("sys/leases/renew", "update"), 'The rule for "sys/renew" in the default policy allows'),
     (rule("sys/mounts/*") + controlled("sys/auth/*", ALL), 'allows "sys/mounts/auth/+/tune" without approval'),
     (rule("sys/*") + controlled("sys/leases/revoke-prefix/*", "update sudo"), '"sys/revoke-prefix/*"'),
+    (rule("identity/*") + controlled("identity/group/*", ALL), 'allows "identity/group" without approval'),
+    (rule("identity/group/name/*") + controlled("identity/group/name/Admins", ALL), "never applies"),
 ])
 def test_a_write_that_loses_a_guard_has_a_warning_in_its_body(admin: Client, text: str, warning: str) -> None:
     warnings = write(admin, text).ok(200).warnings
@@ -113,6 +115,9 @@ def test_a_write_that_loses_a_guard_has_a_warning_in_its_body(admin: Client, tex
 @pytest.mark.parametrize("text", [
     rule("secret/data/*"),
     controlled("*", ALL),
+    rule("secret/data/*", "deny") + rule("secret/data/public/*", "read"),
+    rule("secret/data/*") + rule("secret/data/Prod", "deny"),
+    rule("sys/config/ui/headers/*", ALL) + rule("sys/config/ui/headers/X-Team", "deny"),
     rule("secret/data/+/db", "read") + controlled("secret/data/prod/*"),
     rule("secret/*") + controlled("secret/data/prod/*"),
     rule("secret/data/*") + controlled("secret/destroy/*", "update"),
@@ -125,6 +130,8 @@ def test_a_clean_write_gets_204_and_no_warning(admin: Client, text: str) -> None
 @pytest.mark.parametrize("text, warning", [
     (rule("secret/app", "read"), "has no effect"),
     (rule("sys/mounts/*") + rule("sys/auth/*", "deny"), 'second path to the denied "sys/auth/+/tune"'),
+    (rule("secret/*", "read") + rule("secret/+/prod/*", "deny"), 'takes precedence over the denial of "secret/+/prod/*"'),
+    (rule("identity/group/name/*") + rule("identity/group/name/Admins", "deny"), "never applies"),
 ])
 def test_other_warnings_keep_the_204_unless_the_client_prefers_a_body(admin: Client, text: str, warning: str) -> None:
     assert warning in write(admin, text).ok(204).headers["X-Coffer-Warning"]

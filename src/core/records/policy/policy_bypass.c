@@ -79,7 +79,8 @@ static void check_capabilities(struct linter *linter, const struct acl_rule *rul
 
 static void check_precedence(struct linter *linter, const struct acl_rule *rule, const struct acl_rule *other)
 {
-    unsigned escaped = controlled_by(rule) & granted_freely_by(other) & ~(unsigned)CAP_SUDO;
+    bool is_denial = rule->capabilities == CAP_DENY;
+    unsigned escaped = (is_denial ? ~0u : controlled_by(rule)) & granted_freely_by(other) & ~(unsigned)CAP_SUDO;
     if (escaped == 0 || linter_is_default(linter, other))
         return;
     const char *path = sample_of_rule(&linter->arena, &rule->pattern);
@@ -89,9 +90,13 @@ static void check_precedence(struct linter *linter, const struct acl_rule *rule,
         linter_winner(linter, overlap, false) != other)
         return;
     bool is_within = pattern_matches(&rule->pattern, other_path, false);
-    linter_warn(
-        linter, "The rule for \"%s\" allows %s without approval: it %s \"%s\", whose control group does not apply.",
-        other_path, name_of(linter, escaped), is_within ? "is more specific than" : "takes precedence over", path);
+    if (!is_denial)
+        linter_warn(
+            linter, "The rule for \"%s\" allows %s without approval: it %s \"%s\", whose control group does not apply.",
+            other_path, name_of(linter, escaped), is_within ? "is more specific than" : "takes precedence over", path);
+    else if (!is_within) /* a grant within a denial is an exception, and is meant */
+        linter_warn(linter, "The rule for \"%s\" allows %s on \"%s\": it takes precedence over the denial of \"%s\".",
+                    other_path, name_of(linter, escaped), overlap, path);
 }
 
 static void check_rivals(struct linter *linter, const struct acl_rule *rule)
@@ -118,7 +123,10 @@ static void check_controlled(struct linter *linter, const struct acl_rule *rule)
 /* A denial that closes the second path of a controlled rule is meant for that path alone. */
 static void check_denial(struct linter *linter, const struct acl_rule *rule)
 {
-    if (rule->capabilities == CAP_DENY && !linter->closes_second_path[rule - linter->acl->rules])
+    if (rule->capabilities != CAP_DENY)
+        return;
+    check_rivals(linter, rule);
+    if (!linter->closes_second_path[rule - linter->acl->rules])
         linter_check_second_paths(linter, rule);
 }
 

@@ -9,6 +9,7 @@
 struct mount_routes {
     const char *path;
     const struct route *routes;
+    bool keeps_case; /* despite ROUTE_FOLDS */
 };
 
 struct bypass_search {

@@ -49,7 +49,8 @@ static void list_routes(struct request *req, const struct acl *viewer, struct by
         const struct mount *mount = req->mount = mount_table_at(req->mounts, i);
         if (mount->engine != NULL && mount->engine->external == NULL &&
             (mount->engine->kind == ENGINE_SYSTEM || is_visible(req, mount, viewer)))
-            mounts[search->n_mounts++] = (struct mount_routes){mount->path, request_routes(req)};
+            mounts[search->n_mounts++] = (struct mount_routes){
+                mount->path, request_routes(req), mount->engine->keeps_case != NULL && mount->engine->keeps_case(req)};
     }
     req->mount = was;
     search->mounts = mounts;

@@ -142,6 +142,16 @@ static void try_second_path(struct linter *linter, const struct acl_rule *rule, 
     }
 }
 
+/* The route's names are put into lower case before the rules are checked. So are the values of templates. */
+static void check_capitals(struct linter *linter, const struct acl_rule *rule, const struct place *guarded)
+{
+    const char *below = guarded->path + strlen(guarded->mount->path), *lower = arena_lower(&linter->arena, below);
+    bool folds = (guarded->route->flags & (ROUTE_FOLDS | ROUTE_RULE_SPELLINGS)) == ROUTE_FOLDS;
+    if (folds && !guarded->mount->keeps_case && strstr(below, "{{") == NULL && strcmp(below, lower) != 0)
+        linter_warn(linter, "The rule for \"%s\" never applies: this name is compared in lower case.",
+                    sample_of_rule(&linter->arena, &rule->pattern));
+}
+
 static void try_route(struct linter *linter, const struct acl_rule *rule, struct place guarded,
                       struct finding *findings)
 {
@@ -151,6 +161,7 @@ static void try_route(struct linter *linter, const struct acl_rule *rule, struct
     guarded.path = sample_narrow(arena, sample_of_rule(arena, &rule->pattern), pattern);
     if (!is_routed(arena, &guarded) || !linter_may_spend(linter, 1000))
         return;
+    check_capitals(linter, rule, &guarded);
     for (const struct route *second = routes; second->path != NULL; second++)
         if (route_is_second_path(routes, second, guarded.route))
             try_second_path(linter, rule, &guarded, second, findings);
