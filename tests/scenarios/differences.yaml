@@ -143,6 +143,13 @@
   request: GET team1/kv/a
   in: [namespaces_logins]
 
+# ---- kv ----
+
+- why: Who created or deleted a version, as Vault tells it.
+  at: ["data.versions.*.created_by*", "data.versions.*.deleted_by*"]
+  bao: "(nothing)"
+  in: [kv2, kv2_metadata, kv_upgrade]
+
 # ---- Policies ----
 
 - why: What is wrong with a template is said with its place.

@@ -194,6 +194,12 @@ def test_secrets_keep_their_versions_and_deleted_ones_stay_deleted(move: Move) -
     assert move.write("sys/wrapping/unwrap", token=move.wrapping) == {"x": "plain"}
 
 
+def test_versions_keep_who_created_and_deleted_them(move: Move) -> None:
+    versions = move.root.read("kv-v2/metadata/a").data["versions"].values()
+    assert [version["created_by"]["operation"] for version in versions] == ["create", "update", "update", "patch"]
+    assert [version["deleted_by"] for version in versions] == [{"actor": "root", "operation": "update"}, None, None, None]
+
+
 def test_keys_decrypt_and_verify_but_cannot_be_exported(move: Move) -> None:
     for kind, ciphertext in move.ciphertexts.items():
         assert move.write(f"transit/decrypt/{kind}", ciphertext=ciphertext)["plaintext"] == TEXT

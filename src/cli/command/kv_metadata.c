@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "cli/client/api.h"
 #include "cli/command/kv_secret.h"
@@ -30,13 +31,29 @@ static int compare_numbers(const void *a, const void *b)
     return (left > right) - (left < right);
 }
 
+/* The rows of who did it come last, so that the others keep their places for scripts. */
+static void print_version(struct cli *cli, const char *number, json_t *version)
+{
+    static const char *const names[] = {"created_by", "deleted_by"};
+    json_t *others = cli_keep(cli, json_copy(version));
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        json_object_del(others, names[i]);
+    output_map_block(cli, cli_printf(cli, "Version %s", number), others);
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        char *text = json_map_at(version, names[i]) != NULL ? json_format(json_map_at(version, names[i])) : NULL;
+        if (text != NULL)
+            printf("%-*s    %s\n", (int)strlen("deletion_time"), names[i], text);
+        json_text_free(text);
+    }
+}
+
 static void print_versions(struct cli *cli, const json_t *versions)
 {
     const char **numbers = text_keys(versions, compare_numbers);
 
     for (size_t i = 0; numbers[i] != NULL; i++) {
         putchar('\n');
-        output_map_block(cli, cli_printf(cli, "Version %s", numbers[i]), json_map_at(versions, numbers[i]));
+        print_version(cli, numbers[i], json_map_at(versions, numbers[i]));
     }
     free(numbers);
 }

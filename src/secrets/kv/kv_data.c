@@ -233,16 +233,20 @@ static int mark_deleted(struct request *req, const struct kv_key *key, struct kv
                         const struct kv_limits *config)
 {
     (void)key, (void)config;
-    if (!kv_version_is_gone(req, version))
-        version->deleted_ns = request_time_ns(req);
+    if (kv_version_is_gone(req, version))
+        return OK;
+    version->deleted_ns = request_time_ns(req);
+    version->deleted_by = kv_attribution_of_caller(req);
     return OK;
 }
 
 static int mark_undeleted(struct request *req, const struct kv_key *key, struct kv_version *version,
                           const struct kv_limits *config)
 {
-    if (!version->is_destroyed)
-        version->deleted_ns = kv_key_deletion_ns(key, config, request_time_ns(req));
+    if (version->is_destroyed)
+        return OK;
+    version->deleted_ns = kv_key_deletion_ns(key, config, request_time_ns(req));
+    version->deleted_by = NULL;
     return OK;
 }
 

@@ -23,9 +23,17 @@
 
 /* ---- The source's protobuf records ---- */
 
+/* Since Vault 1.21. */
+static const struct protobuf_row attribution_rows[] = {{1, PROTOBUF_TEXT, "actor", NULL},
+                                                       {2, PROTOBUF_TEXT, "operation", NULL},
+                                                       {3, PROTOBUF_TEXT, "entity_id", NULL},
+                                                       {0}};
+
 static const struct protobuf_row version_rows[] = {{1, PROTOBUF_TIME, "created", NULL},
                                                    {2, PROTOBUF_TIME, "deleted", NULL},
                                                    {3, PROTOBUF_BOOL, "destroyed", NULL},
+                                                   {4, PROTOBUF_MESSAGE, "created_by", attribution_rows},
+                                                   {5, PROTOBUF_MESSAGE, "deleted_by", attribution_rows},
                                                    {0}};
 
 static const struct protobuf_row key_rows[] = {{1, PROTOBUF_TEXT, "path", NULL},
@@ -42,8 +50,8 @@ static const struct protobuf_row key_rows[] = {{1, PROTOBUF_TEXT, "path", NULL},
                                                {401, PROTOBUF_INT, "metadata_version", NULL},
                                                {0}};
 
-/* Since Vault 1.21: who created or deleted a version, and who last changed the key. */
-static const struct import_unused attributions[] = {{version_rows, {4, 5}}, {key_rows, {11}}, {0}};
+/* The ID by which Vault counts clients, and who last changed the key. */
+static const struct import_unused key_fields[] = {{attribution_rows, {4}}, {key_rows, {11}}, {0}};
 
 static const struct protobuf_row config_rows[] = {{1, PROTOBUF_INT, "max_versions", NULL},
                                                   {2, PROTOBUF_BOOL, "cas_required", NULL},
@@ -136,6 +144,22 @@ static int import_version(struct import *import, const struct backend *backend, 
     return import_put(import, own, json_pack("{s:o}", "data", secret));
 }
 
+static json_t *new_attribution(struct import *import, const json_t *version, const char *name)
+{
+    const char *text = kv_attribution_of_import(import_request(import), json_map_at(version, name));
+    return text != NULL ? json_read(text, strlen(text)) : NULL;
+}
+
+/* As in kv_record.h. */
+static json_t *new_version(struct import *import, const json_t *version)
+{
+    json_t *creator = new_attribution(import, version, "created_by");
+    json_t *deleter = new_attribution(import, version, "deleted_by");
+    return json_pack("[I, I, b, o*, o*]", (json_int_t)json_int(version, "created", 0),
+                     (json_int_t)json_int(version, "deleted", 0), json_flag(version, "destroyed", false),
+                     creator == NULL && deleter != NULL ? json_null() : creator, deleter);
+}
+
 /* The source may still list versions whose data it deleted because of max_versions. */
 static int import_versions(struct import *import, const struct backend *backend, const json_t *key, json_t *own)
 {
@@ -145,9 +169,7 @@ static int import_versions(struct import *import, const struct backend *backend,
     json_object_set_new(own, "versions", versions);
     json_object_foreach(json_map_at(key, "versions"), number, version) {
         bool is_destroyed = json_flag(version, "destroyed", false);
-        json_object_set_new(versions, number,
-                            json_pack("[I, I, b]", (json_int_t)json_int(version, "created", 0),
-                                      (json_int_t)json_int(version, "deleted", 0), is_destroyed));
+        json_object_set_new(versions, number, new_version(import, version));
         if (rc == OK && !is_destroyed)
             rc = import_version(import, backend, key, json_str(own, "id", ""), number);
         if (rc == OK)
@@ -182,7 +204,7 @@ static int import_key(struct import *import, const char *name, const struct buf 
         return OK;
     }
     json_t *own = new_key(key);
-    import_check_fields(import, "metadata", value->data, value->len, key_rows, attributions);
+    import_check_fields(import, "metadata", value->data, value->len, key_rows, key_fields);
     import_count(import, "secrets");
     int rc = import_versions(import, arg, key, own);
     const char *own_path = import_path(import, "meta/", path);

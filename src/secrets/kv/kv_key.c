@@ -149,6 +149,16 @@ json_t *kv_key_describe_versions(const struct kv_key *key)
     return data;
 }
 
+void kv_key_describe_attributions(struct request *req, const struct kv_key *key, json_t *versions)
+{
+    char text[NUMBER_SIZE];
+    for (size_t i = 0; i < key->n_versions; i++) {
+        json_t *shown = json_object_get(versions, text_of(key->versions[i].number, text));
+        json_object_set_new(shown, "created_by", kv_attribution_describe(req, key->versions[i].created_by));
+        json_object_set_new(shown, "deleted_by", kv_attribution_describe(req, key->versions[i].deleted_by));
+    }
+}
+
 bool kv_version_is_gone(const struct request *req, const struct kv_version *version)
 {
     return version->is_destroyed || (version->deleted_ns != 0 && version->deleted_ns <= request_time_ns(req));
@@ -250,6 +260,7 @@ int kv_version_add(struct request *req, struct kv_key *key, const struct kv_limi
         .number = ++key->current,
         .created_ns = key->updated_ns,
         .deleted_ns = kv_key_deletion_ns(key, config, key->updated_ns),
+        .created_by = kv_attribution_of_caller(req),
     };
     kv_key_set_version(key, ret_version);
     int rc = save_version(req, key, key->current, data);

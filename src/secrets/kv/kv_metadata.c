@@ -33,13 +33,17 @@ static json_t *describe(const struct kv_key *key)
     return data;
 }
 
+/* Detailed lists name nobody: they need only `list`, which policies grant more widely than `read`. */
 int kv_metadata_read(struct request *req)
 {
     struct kv_key key;
     int rc = kv_key_load(req, &key);
-    if (rc == OK)
-        reply_data(req, describe(&key));
-    return rc;
+    if (rc != OK)
+        return rc;
+    json_t *data = describe(&key);
+    kv_key_describe_attributions(req, &key, json_object_get(data, "versions"));
+    reply_data(req, data);
+    return OK;
 }
 
 static const char *dir_of(struct request *req)

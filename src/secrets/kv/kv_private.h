@@ -79,6 +79,8 @@ void kv_key_set_custom(struct kv_key *key, const json_t *custom);
 void kv_key_put_version(struct buf *out, const struct kv_key *key, const struct kv_version *version);
 /* "1": {created_time, deletion_time, destroyed}, …: a new reference. */
 json_t *kv_key_describe_versions(const struct kv_key *key);
+/* Adds created_by and deleted_by to each of those. */
+void kv_key_describe_attributions(struct request *req, const struct kv_key *key, json_t *versions);
 /* When a version that is made or undeleted now ends by itself; 0: never. */
 int64_t kv_key_deletion_ns(const struct kv_key *key, const struct kv_limits *config, int64_t now_ns);
 bool kv_version_is_gone(const struct request *req, const struct kv_version *version);
@@ -100,6 +102,15 @@ int kv_version_erase(struct request *req, const struct kv_key *key, int64_t numb
 
 /* Deletes the key that the path names, with all its versions. */
 int kv_key_erase(struct request *req, const struct kv_key *key) MUST_CHECK;
+
+/* ---- Who created or deleted a version (kv_attribution.c) ---- */
+
+/* As the record has it; owned by the request. NULL if there is no caller, or the cluster has an older member. */
+const char *kv_attribution_of_caller(struct request *req);
+/* The same for Vault's {"actor", "operation", "entity_id"}, which may be NULL. */
+const char *kv_attribution_of_import(struct request *req, const json_t *source);
+/* In Vault's shape; a new reference. JSON's null for NULL, or if the caller may not learn the name. */
+json_t *kv_attribution_describe(struct request *req, const char *attribution);
 
 /* ---- Events (kv_event.c) ---- */
 

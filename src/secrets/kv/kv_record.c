@@ -79,17 +79,38 @@ void kv_key_remove_versions(struct kv_key *key, struct kv_version *first, size_t
 
 /* ---- Reading ---- */
 
-/* Returns false if the name is not a number, as after an import of damaged data. No request can name such a version. */
-static bool read_version(struct json_walk *walk, struct json_span name, struct kv_version *ret)
+static const char *copy_of(struct kv_key *key, struct json_span span)
+{
+    return arena_strndup(key->arena, span.text, span.len);
+}
+
+static const char *read_attribution(struct json_walk *walk, struct kv_key *key, const char *previous)
+{
+    if (walk->at == walk->end || *walk->at != ',')
+        return NULL;
+    json_walk_take(walk, ',');
+    struct json_span value = json_walk_value(walk);
+    if (json_span_is(value, "0"))
+        return previous;
+    return json_span_is(value, "null") ? NULL : copy_of(key, value);
+}
+
+/*
+ * `version` holds the one before, and is overwritten. Returns false if the name is not a number, as after an import of
+ * damaged data. No request can name such a version.
+ */
+static bool read_version(struct json_walk *walk, struct json_span name, struct kv_key *key, struct kv_version *version)
 {
     struct json_walk number = json_walk_of(name.text, name.len);
-    ret->number = json_walk_int(&number);
+    version->number = json_walk_int(&number);
     json_walk_take(walk, '[');
-    ret->created_ns = json_walk_int(walk);
+    version->created_ns = json_walk_int(walk);
     json_walk_take(walk, ',');
-    ret->deleted_ns = json_walk_int(walk);
+    version->deleted_ns = json_walk_int(walk);
     json_walk_take(walk, ',');
-    ret->is_destroyed = json_walk_bool(walk);
+    version->is_destroyed = json_walk_bool(walk);
+    version->created_by = read_attribution(walk, key, version->created_by);
+    version->deleted_by = read_attribution(walk, key, version->deleted_by);
     json_walk_take(walk, ']');
     return json_walk_is_done(&number);
 }
@@ -98,10 +119,10 @@ static bool read_version(struct json_walk *walk, struct json_span name, struct k
 static void read_versions(struct json_walk *walk, struct kv_key *key)
 {
     struct json_span name;
-    struct kv_version version;
+    struct kv_version version = {0};
     json_walk_take(walk, '{');
     while (json_walk_member(walk, &name))
-        if (read_version(walk, name, &version))
+        if (read_version(walk, name, key, &version))
             *append_version(key) = version;
     sort_versions(key);
 }
@@ -117,11 +138,6 @@ static void read_scalar(struct json_walk *walk, struct json_span name, struct kv
         *(bool *)((char *)key + scalar->offset) = json_walk_bool(walk);
     else
         *(int64_t *)((char *)key + scalar->offset) = json_walk_int(walk);
-}
-
-static const char *copy_of(struct kv_key *key, struct json_span span)
-{
-    return arena_strndup(key->arena, span.text, span.len);
 }
 
 int kv_record_read(struct arena *arena, const struct buf *text, struct kv_key *ret_key)
@@ -145,7 +161,16 @@ int kv_record_read(struct arena *arena, const struct buf *text, struct kv_key *r
 
 /* ---- Writing ---- */
 
-static void write_version(struct buf *out, const struct kv_version *version)
+static void write_attribution(struct buf *out, const char *attribution, const char *previous)
+{
+    buf_put_u8(out, ',');
+    if (attribution == NULL)
+        buf_puts(out, "null");
+    else
+        buf_puts(out, previous != NULL && strcmp(attribution, previous) == 0 ? "0" : attribution);
+}
+
+static void write_version(struct buf *out, const struct kv_version *version, const struct kv_version *previous)
 {
     json_put_comma(out);
     buf_put_u8(out, '"');
@@ -154,7 +179,12 @@ static void write_version(struct buf *out, const struct kv_version *version)
     json_put_int(out, version->created_ns);
     buf_put_u8(out, ',');
     json_put_int(out, version->deleted_ns);
-    buf_puts(out, version->is_destroyed ? ",true]" : ",false]");
+    buf_puts(out, version->is_destroyed ? ",true" : ",false");
+    if (version->created_by != NULL || version->deleted_by != NULL)
+        write_attribution(out, version->created_by, previous->created_by);
+    if (version->deleted_by != NULL)
+        write_attribution(out, version->deleted_by, previous->deleted_by);
+    buf_put_u8(out, ']');
 }
 
 static void write_scalar(struct buf *out, const struct scalar *scalar, const struct kv_key *key)
@@ -168,6 +198,7 @@ static void write_scalar(struct buf *out, const struct scalar *scalar, const str
 
 void kv_record_write(struct buf *out, const struct kv_key *key)
 {
+    static const struct kv_version none;
     buf_puts(out, "{");
     json_add_text(out, "id", key->id);
     for (size_t i = 0; i < N_SCALARS; i++)
@@ -179,6 +210,6 @@ void kv_record_write(struct buf *out, const struct kv_key *key)
     json_put_name(out, "versions");
     buf_puts(out, "{");
     for (size_t i = 0; i < key->n_versions; i++)
-        write_version(out, &key->versions[i]);
+        write_version(out, &key->versions[i], i > 0 ? &key->versions[i - 1] : &none);
     buf_puts(out, "}}");
 }

@@ -3,7 +3,10 @@
  * kv_record.h — the metadata of a key in kv version 2, and the record that stores it:
  *
  *     {"id", "current", "oldest", "created", "updated", "metadata_version", "custom": {…}, its limits,
- *      "versions": {"<number>": [created, deleted, destroyed]}}
+ *      "versions": {"<number>": [created, deleted, destroyed, created_by, deleted_by]}}
+ *
+ * created_by and deleted_by are optional, and need FORMAT_2_6. Each is an attribution (kv_attribution.c), null, or 0
+ * for the same as in the version before.
  *
  * Times are in nanoseconds. An absent member is zero. Nearly every request reads this record, and every write changes
  * it. So it is parsed and written directly: a jansson tree would take about 80 allocations for ten versions.
@@ -31,6 +34,7 @@ struct kv_version {
     int64_t created_ns;
     int64_t deleted_ns; /* 0 if not deleted; may be in the future */
     bool is_destroyed;
+    const char *created_by, *deleted_by; /* attributions as JSON, or NULL */
 };
 
 struct kv_key {

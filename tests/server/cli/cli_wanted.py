@@ -45,6 +45,7 @@ WANTED = [
     Wanted("Nodes are known by their ids; OpenBao knows them by their machines.", OTHER_SERVER, "operator members.*",
            r"(node1|[\w.-]+)\.(Host Name|API Address|Cluster Address|Active Node|Last Echo)|Nodes\.0\.hostname",
            ("new: operator",)),
+    Wanted("Who created or deleted a version, as Vault tells it.", OTHER_SERVER, "kv metadata get .*", ".*(created|deleted)_by.*", ("kv",)),
     Wanted("Coffer says who holds a lease.", OTHER_SERVER, "lease lookup .*", r"(data\.)?(display_name|entity_id|meta(\.username)?)",
            ("leases",)),
     Wanted("Places in each server's own log.", OTHER_SERVER, "(status|operator unseal).*",

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/turns.h"
+#include "core/engine/visibility.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/request/request_run.h"
 #include "core/records/types/token.h"
@@ -24,6 +25,18 @@ const char *request_entity_id(const struct request *req)
 const char *request_namespace_id(const struct request *req)
 {
     return req->namespace->id;
+}
+
+const char *request_token_namespace_id(const struct request *req)
+{
+    return req->token->namespace->id;
+}
+
+bool request_sees_namespace(struct request *req, const char *id)
+{
+    const struct namespace *namespace;
+    return req->token != NULL && namespace_find(req, id, &namespace) == OK &&
+           namespace_is_within(namespace, req->token->namespace);
 }
 
 /* ---- Taking turns ---- */
