@@ -12,6 +12,7 @@
 #include "base/cidr.h"
 #include "base/file.h"
 #include "http/curl.h"
+#include "http/go_errors.h"
 #include "http/trust.h"
 
 /* An answer beyond this is no answer of a secrets server. */
@@ -28,6 +29,8 @@ struct http {
     bool has_proxy; /* of its own */
     bool (*should_go_on)(void *arg, int64_t received);
     void *arg;
+    bool adds_go_errors;
+    struct dialed dialed;
     char reason[CURL_ERROR_SIZE];
 };
 
@@ -127,6 +130,9 @@ struct http *http_new(const struct http_settings *settings)
     set_identity(http->curl, settings);
     set_proxy(http, settings->proxy);
     set_cancellation(http, settings);
+    http->adds_go_errors = settings->adds_go_errors;
+    if (http->adds_go_errors)
+        go_errors_watch(http->curl, &http->dialed);
     set_text(http->curl, CURLOPT_UNIX_SOCKET_PATH, settings->unix_socket);
     if (settings->skip_verify) {
         curl_easy_setopt(http->curl, CURLOPT_SSL_VERIFYPEER, 0L);
@@ -276,12 +282,23 @@ static void set_method(CURL *curl, const char *method, const struct buf *body)
     curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, method);
 }
 
+static int fail_upstream(struct http *http, CURLcode code, const char *reason, struct err *err)
+{
+    struct buf more = BUF_INIT;
+    if (http->adds_go_errors)
+        go_errors_put(&more, http->curl, code, reason, &http->dialed);
+    int rc = err_set(err, ERR_UPSTREAM, "%s%s", reason, buf_str(&more));
+    buf_close(&more);
+    return rc;
+}
+
 static int perform(struct http *http, const struct http_files *files, struct http_reply *reply, struct err *err)
 {
     CURLcode rc;
     if (files != NULL && files->is_anew && (lseek(files->download, 0, SEEK_SET) < 0 || ftruncate(files->download, 0)))
         return err_set(err, ERR_IO, "the file cannot be emptied: %s", strerror(errno));
     http->reason[0] = '\0';
+    http->dialed.n = 0;
     rc = curl_easy_perform(http->curl);
 #if LIBCURL_VERSION_NUM >= 0x075700
     if (rc == CURLE_PEER_FAILED_VERIFICATION) /* libcurl would not see a corrected CA file for a day */
@@ -292,11 +309,11 @@ static int perform(struct http *http, const struct http_files *files, struct htt
     if (rc == CURLE_ABORTED_BY_CALLBACK && files == NULL)
         return err_set(err, ERR_UPSTREAM, "no response in time");
     if (rc == CURLE_PARTIAL_FILE)
-        return err_set(err, ERR_UPSTREAM, "the response is incomplete");
+        return fail_upstream(http, rc, "the response is incomplete", err);
     if (rc == CURLE_WRITE_ERROR)
         return err_set(err, ERR_TOO_LARGE, "the response is larger than %zu bytes", http->body_max);
     if (rc)
-        return err_set(err, ERR_UPSTREAM, "%s", http->reason[0] ? http->reason : curl_easy_strerror(rc));
+        return fail_upstream(http, rc, http->reason[0] ? http->reason : curl_easy_strerror(rc), err);
     curl_easy_getinfo(http->curl, CURLINFO_RESPONSE_CODE, &reply->status);
     return OK;
 }

@@ -28,6 +28,7 @@ struct http_settings {
     const char *unix_socket; /* connect there, whatever the URL says */
     const char *proxy;       /* for all hosts, whatever the environment says */
     bool skip_verify;
+    bool adds_go_errors; /* errors end with the words of Go's client, for scripts */
     int64_t connect_ms, timeout_ms;
     int redirects_max; /* that are followed; 0: a redirect is an answer like others */
     size_t body_max;   /* of an answer; 0: as much as a secrets server may have to say */

@@ -114,6 +114,7 @@ static struct http_settings http_settings(struct cli *cli)
         .unix_socket = is_local ? address + 7 : NULL,
         .proxy = is_local ? NULL : find_proxy(cli),
         .skip_verify = option_flag(cli, "tls-skip-verify"),
+        .adds_go_errors = true,
         .redirects_max = option_flag(cli, "disable-redirects") ? 0 : REDIRECTS_MAX,
     };
 }
