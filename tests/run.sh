@@ -17,7 +17,7 @@
 set -u
 cd "$(dirname "$0")/.."
 TOP=$PWD
-[ "${1:-}" != list ] || exec grep '^[a-z]' tests/long.txt
+[ "${1:-}" != list ] || exec awk '/^== / { print (n++ ? "\n" : "") substr($0, 4) ":" } /^[a-z]/ { print "  " $0 }' tests/long.txt
 long_run=$(awk -v name="${1:-}" '/^[a-z]/ && $1 == name { getline; print }' tests/long.txt)
 [ -z "$long_run" ] || PATH=$TOP/build/venv/bin:$PATH exec sh -c "$long_run \"\$@\"" "$@"
 # Runs in one clone share their builds and logs, so they take turns.
