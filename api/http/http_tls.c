@@ -291,6 +291,8 @@ static int require_certificates(SSL_CTX *ssl, const struct listener *listener, s
         return err_set(err, ERR_INVALID, "client certificates are required, but tls_client_ca_file is not set");
     SSL_CTX_set_verify(ssl, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, NULL);
     SSL_CTX_set_cert_verify_callback(ssl, check_client, NULL);
+    if (check_readable("cannot use the client CA in", listener->client_ca_file, err) != OK)
+        return ERR_INVALID;
     if (SSL_CTX_load_verify_locations(ssl, listener->client_ca_file, NULL) != 1)
         return fail_ssl(err, "cannot use the client CA in", listener->client_ca_file);
     SSL_CTX_set_client_CA_list(ssl, SSL_load_client_CA_file(listener->client_ca_file));

@@ -43,7 +43,7 @@ write_local_config() {
     for file in /vault/config/local.json /openbao/config/local.json; do
         [ ! -e "$file" ] || echo "WARNING! VAULT_LOCAL_CONFIG does not replace $file. Delete that file if another image wrote it." >&2
     done
-    (umask 077 && mkdir -p /tmp/coffer && printf '%s\n' "$(setting LOCAL_CONFIG)" >/tmp/coffer/local.hcl)
+    (umask 077 && mkdir -p /tmp/coffer && printf '%s\n' "$(setting LOCAL_CONFIG)" >/tmp/coffer/VAULT_LOCAL_CONFIG.hcl)
 }
 
 # The images of Vault and OpenBao write VAULT_LOCAL_CONFIG to config/local.json, so commands name that file or its directory.
@@ -78,9 +78,9 @@ has_configuration() {
         finds /vault/config /openbao/config /etc/coffer ! -type d ! -name '.*'
 }
 
-# Succeeds if there is data of Coffer, or Raft or file storage of Vault or OpenBao.
+# Succeeds if there is data of Coffer, or Raft, file or Pebble storage of Vault or OpenBao.
 has_data() {
-    finds /vault /openbao /var/lib/coffer -name data.mdb -o -name node-id -o -name vault.db -o -name _keyring
+    finds /vault /openbao /var/lib/coffer -name data.mdb -o -name node-id -o -name vault.db -o -name _keyring -o -name 'MANIFEST-[0-9]*'
 }
 
 # Without DEV_ROOT_TOKEN_ID, a missing configuration more likely means a forgotten mount.
@@ -148,7 +148,8 @@ is_needed() {
 # other file changes its owner either, unless the command starts a server that uses different storage.
 take_ownership() {
     text=$(command_text "$(command_text "$@" && env)") # a script or variable may name the configuration, which names files
-    foreign=$(find /vault /openbao -name vault.db -o -path '*/core/_keyring' | sed -E 's,/(vault.db|core/_keyring)$,,')
+    foreign=$(find /vault /openbao -name vault.db -o -path '*/core/_keyring' -o -name 'MANIFEST-[0-9]*' |
+        sed -E 's,/(vault.db|core/_keyring|MANIFEST-[^/]*)$,,')
     [ -z "$foreign" ] || starts_server "$@" || return 0
     set --
     while read -r dir; do

@@ -13,7 +13,7 @@ ARCHITECTURE=$1 COFFER=$2 NOTICES=$3 ROOT=$4
 SUITE=trixie
 LIBRARIES="libssl3t64 libcrypt1 libpq5 libmariadb3 libldap2 librnp0 liboath0t64 libqrencode4 libidn2-0 libpng16-16t64 libnghttp2-14"
 # The shell of busybox-static would prefer its own nc to any other.
-OTHERS="busybox netcat-openbsd procps tini openssl ca-certificates tzdata zlib1g"
+OTHERS="busybox netcat-openbsd procps tini dumb-init openssl ca-certificates tzdata zlib1g"
 WORK=$(mktemp -d)
 trap 'rm -rf "$WORK"' EXIT
 
@@ -88,7 +88,7 @@ settle() {
     { busybox --list && printf '%s\n' getfattr install nbd-client udhcpc6; } | while read -r tool; do # Debian 13 added these
         [ -e "$ROOT/usr/bin/$tool" ] || [ -e "$ROOT/usr/sbin/$tool" ] || ln -s busybox "$ROOT/usr/bin/$tool"
     done
-    mkdir -p "$ROOT/etc/ssl/certs" "$ROOT/root" "$ROOT/proc" "$ROOT/sys" "$ROOT/dev"
+    mkdir -p "$ROOT/etc/ssl/certs" "$ROOT/proc" "$ROOT/sys" "$ROOT/dev"
     cat "$ROOT"/usr/share/ca-certificates/mozilla/*.crt >"$ROOT/etc/ssl/certs/ca-certificates.crt"
     echo "hosts: files dns" >"$ROOT/etc/nsswitch.conf"
 }

@@ -15,7 +15,8 @@ give_unusable() {
 
 # The storage of other servers must not be changed, because they may be running.
 has_storage_of_others() {
-    find /vault /openbao /var/lib/coffer -name vault.db -o -path '*/core/_keyring' -o -user 0 -name data.mdb | grep -q .
+    find /vault /openbao /var/lib/coffer -name vault.db -o -path '*/core/_keyring' -o -name 'MANIFEST-[0-9]*' \
+        -o -user 0 -name data.mdb | grep -q .
 }
 
 mount_points() {

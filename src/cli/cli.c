@@ -277,6 +277,15 @@ static int refuse_agent(const char *word)
     return EXIT_NO_COMMAND;
 }
 
+static int refuse_pki(void)
+{
+    cli_mistake(
+        "There is no command \"pki\".\n\n"
+        "Use \"coffer read\" and \"coffer write\" on the engine's paths. For \"health-check\" and the like, use\n"
+        "OpenBao's \"bao pki\", which works with Coffer.");
+    return EXIT_NO_COMMAND;
+}
+
 static int print_version(void)
 {
     puts("Coffer v" COFFER_VERSION);
@@ -292,6 +301,8 @@ static int dispatch(int argc, char **argv)
         return EXIT_OK;
     }
     command = command_find(argc, argv, &words);
+    if (command == NULL && strcmp(argv[0], "pki") == 0)
+        return refuse_pki();
     if (command == NULL)
         return is_agent(argv[0]) ? refuse_agent(argv[0]) : refuse_unknown(NULL, argv[0]);
     if (wants_help(argc - words, argv + words)) {

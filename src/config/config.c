@@ -116,8 +116,8 @@ static const struct config_key config_keys[] = {
 const struct config_block config_blocks[] = {
     {"", NULL, "", "These settings are at the top level of the file.", config_keys},
     {"storage", config_read_storage, "storage \"raft\"",
-     "Where the node keeps its data, and how it finds the others. `file` is another name for `raft`; `inmem` keeps "
-     "everything in memory.",
+     "Where the node keeps its data, and how it finds the others. `file` and `pebbledb` are other names for `raft`. "
+     "`inmem` keeps everything in memory, and so does `pebbledb` with the path `:memory:`.",
      config_storage_keys},
     {"backend", config_read_storage, NULL, NULL, NULL}, /* as storage was called once */
     {"", NULL, "retry_join",
@@ -213,12 +213,12 @@ static bool was_read(const char *file, struct settings *settings)
     return false;
 }
 
-/* What JSON has twice would be a listener that is lost, or a seal. (Stored policies may have it, and stay valid.) */
+/* As in Vault, JSON may repeat the blocks that there can be several of. Any other repeated key would lose a value. */
 static int parse(const char *file, const struct buf *text, struct hcl **ret_hcl, struct err *err)
 {
-    int rc = hcl_parse((const char *)text->data, text->len, ret_hcl, err);
-    if (rc == OK && hcl_is_json(*ret_hcl))
-        rc = hcl_check_unique_keys((const char *)text->data, text->len, err);
+    static const char *const repeatable[] = {"listener", "tcp",    "unix",       "retry_join",   "seal",
+                                             "audit",    "plugin", "initialize", "user_lockout", NULL};
+    int rc = hcl_parse_repeated((const char *)text->data, text->len, repeatable, ret_hcl, err);
     return rc == OK ? OK : err_wrap(err, "%s", file);
 }
 

@@ -349,12 +349,27 @@ static int check_times(const char *file, int line, const struct config *config, 
 /* As it is written here; NULL: there is none. */
 static const char *find_storage(const char *type)
 {
-    static const char *const types[] = {"raft", "file", "inmem"};
+    static const char *const types[] = {"raft", "file", "pebbledb", "inmem"};
     for (size_t i = 0; i < sizeof types / sizeof *types; i++) {
         if (strcasecmp(types[i], type) == 0)
             return types[i];
     }
     return NULL;
+}
+
+/* OpenBao's pebbledb keeps nothing if its path is ":memory:". */
+static void resolve_alias(const char *file, int line, struct config *config)
+{
+    bool is_pebble = strcmp(config->storage_type, "pebbledb") == 0;
+    if (is_pebble && config->storage_path != NULL && strcmp(config->storage_path, ":memory:") == 0) {
+        free(config->storage_type);
+        free(config->storage_path);
+        config->storage_type = must_have(strdup("inmem"));
+        config->storage_path = NULL;
+    } else if (is_pebble || strcmp(config->storage_type, "file") == 0) {
+        config_warn(file, line, "storage \"%s\" is stored like \"raft\": the files of another server cannot be read",
+                    config->storage_type);
+    }
 }
 
 int config_read_storage(const char *file, const struct hcl_item *item, struct config *config, struct err *err)
@@ -366,9 +381,6 @@ int config_read_storage(const char *file, const struct hcl_item *item, struct co
     if (known == NULL)
         return config_fail(err, file, item->line,
                            "storage type \"%.64s\" is not supported; there are \"raft\", \"file\" and \"inmem\"", type);
-    if (strcmp(known, "file") == 0)
-        config_warn(file, item->line,
-                    "storage \"file\" is stored like \"raft\": the files of another server cannot be read");
     forget_storage(config);
     config->storage_type = strdup(known);
     config->retry_join = json_array();
@@ -377,6 +389,8 @@ int config_read_storage(const char *file, const struct hcl_item *item, struct co
         if (strcmp(item->body->items[i].key, "retry_join") == 0)
             rc = config_add_joins(file, &item->body->items[i], config->retry_join, err);
     }
+    if (rc == OK)
+        resolve_alias(file, item->line, config);
     if (config->non_voter)
         mark_non_voter(config->retry_join);
     if (rc == OK)

@@ -16,4 +16,12 @@ const char *hcl_find_new_syntax(const char *text);
  */
 int hcl_check_unique_keys(const char *json, size_t len, struct err *err) MUST_CHECK;
 
+/*
+ * Like hcl_parse(), but a key that JSON has twice is an error that names it, unless both values are blocks and the key
+ * is in `repeatable` (ended by NULL). Those count as several blocks.
+ */
+struct hcl;
+int hcl_parse_repeated(const char *text, size_t len, const char *const *repeatable, struct hcl **ret_hcl,
+                       struct err *err) MUST_CHECK;
+
 #endif

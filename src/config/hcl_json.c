@@ -4,6 +4,9 @@
 
 #include "base/buf.h"
 #include "base/json.h"
+#include "base/json_walk.h"
+#include "base/str.h"
+#include "base/utf8.h"
 #include "config/hcl_compat.h"
 #include "config/hcl_private.h"
 
@@ -163,6 +166,123 @@ int hcl_read_json(struct hcl *hcl, const char *text, size_t len, struct err *err
     json_decref(object);
     return OK;
 }
+
+/* ---- Repeated keys ---- */
+
+/* Reads valid JSON without trailing commas, so the only error is a repeated key. */
+struct merger {
+    struct json_walk walk;
+    const char *text;
+    const char *const *repeatable;
+    struct err *err;
+    int rc;
+};
+
+static json_t *merge_value(struct merger *merger);
+
+static char next_token(struct json_walk *walk)
+{
+    while (walk->at < walk->end && is_blank((unsigned char)*walk->at))
+        walk->at++;
+    return walk->at < walk->end ? *walk->at : '\0';
+}
+
+static void refuse_repeated(struct merger *merger, struct json_span name)
+{
+    int line = 1;
+    for (const char *at = merger->text; at < name.text; at++)
+        line += *at == '\n';
+    if (merger->rc == OK)
+        merger->rc = err_set(merger->err, ERR_INVALID, "line %d: a key appears twice: \"%.*s\"", line,
+                             name.len < 64 ? (int)name.len : 64, name.text);
+}
+
+static void merge_member(struct merger *merger, json_t *object, struct json_span name)
+{
+    json_t *decoded = json_read(name.text - 1, name.len + 2), *value = merge_value(merger), *element;
+    const char *key = json_is_string(decoded) ? json_string_value(decoded) : "";
+    const json_t *earlier = json_object_get(object, key);
+    size_t i;
+    if (earlier == NULL)
+        json_object_set(object, key, value);
+    else if (!str_is_one_of(key, merger->repeatable) || !is_block(earlier) || !is_block(value))
+        refuse_repeated(merger, name);
+    else if (json_is_object(value))
+        hcl_merge_block(object, key, json_incref(value));
+    else
+        json_array_foreach(value, i, element)
+            hcl_merge_block(object, key, json_incref(element));
+    json_decref(value);
+    json_decref(decoded);
+}
+
+static json_t *merge_object(struct merger *merger)
+{
+    json_t *object = json_object();
+    struct json_span name;
+    json_walk_take(&merger->walk, '{');
+    while (json_walk_member(&merger->walk, &name))
+        merge_member(merger, object, name);
+    return object;
+}
+
+static json_t *merge_array(struct merger *merger)
+{
+    json_t *array = json_array();
+    json_walk_take(&merger->walk, '[');
+    while (!merger->walk.failed && next_token(&merger->walk) != ']') {
+        json_array_append_new(array, merge_value(merger));
+        if (next_token(&merger->walk) != ']')
+            json_walk_take(&merger->walk, ',');
+    }
+    json_walk_take(&merger->walk, ']');
+    return array;
+}
+
+static json_t *merge_value(struct merger *merger)
+{
+    char first = next_token(&merger->walk);
+    if (first == '{' || first == '[')
+        return first == '{' ? merge_object(merger) : merge_array(merger);
+    struct json_span scalar = json_walk_value(&merger->walk);
+    return json_read(scalar.text, scalar.len);
+}
+
+static int put_piece(const char *text, size_t len, void *out)
+{
+    buf_put(out, text, len);
+    return 0;
+}
+
+static int parse_merged(const char *text, size_t len, const char *const *repeatable, struct hcl **ret_hcl,
+                        struct err *err)
+{
+    struct buf copy = BUF_INIT;
+    buf_put(&copy, text, len);
+    blank_trailing_commas(copy.data, len);
+    struct merger merger = {json_walk_of(copy.data, len), (const char *)copy.data, repeatable, err, OK};
+    json_t *merged = merge_object(&merger);
+    buf_clear(&copy);
+    json_dump_callback(merged, put_piece, &copy, JSON_COMPACT); /* unlike json_put(), it keeps the order */
+    int rc = merger.rc == OK ? hcl_parse(buf_str(&copy), copy.len, ret_hcl, err) : merger.rc;
+    json_decref(merged);
+    buf_close(&copy);
+    return rc;
+}
+
+int hcl_parse_repeated(const char *text, size_t len, const char *const *repeatable, struct hcl **ret_hcl,
+                       struct err *err)
+{
+    int rc = hcl_parse(text, len, ret_hcl, err);
+    if (rc != OK || !hcl_is_json(*ret_hcl) || hcl_check_unique_keys(text, len, &(struct err){0}) == OK)
+        return rc;
+    hcl_free(*ret_hcl);
+    *ret_hcl = NULL;
+    size_t mark = utf8_mark_size(text, len);
+    return parse_merged(text + mark, len - mark, repeatable, ret_hcl, err);
+}
+
+/* ---- To JSON ---- */
 
 void hcl_merge_block(json_t *object, const char *key, json_t *block)
 {

@@ -27,6 +27,7 @@
 #include "core/node/seal/seal_reload.h"
 #include "plugin/host.h"
 #include "plugin_mount/plugin_mount.h"
+#include "server/access_hint.h"
 #include "server/listeners_file.h"
 #include "server/self_init.h"
 #include "server/server_dev.h"
@@ -355,6 +356,7 @@ static int start(struct server *server, struct err *err)
         warn_of_addresses(server);
     if (server->config->storage_path != NULL)
         warn_of_missing_volume(server->data_dir);
+    access_hint_warn(server->config);
     fill_core_options(server);
     plugin_host_open(server->config->plugins);
     rc = open_core(server, err);
@@ -422,20 +424,28 @@ static void reload_seals(struct server *server, const struct config *fresh)
         log_error("server", "%s. The seals stay as they are", err_text(&err));
 }
 
+static void log_reload_failure(const struct err *err, const char *outcome)
+{
+    struct err hint = {0};
+    log_error("server", "%s. %s", err_text(err), outcome);
+    if (access_hint_for(err_text(err), &hint) != OK)
+        log_warn("server", "%s", err_text(&hint));
+}
+
 static void reload(struct server *server)
 {
     struct err err = {0};
     struct config *fresh = NULL;
     if (open_log(server, &err) != OK)
-        log_error("server", "%s. The old file stays in use", err_text(&err));
+        log_reload_failure(&err, "The old file stays in use");
     log_info("server", "reloading certificates, log level and audit devices");
     if (gateway_reload(server->gateway, &err) != OK)
-        log_error("server", "%s. The old certificates stay in use", err_text(&err));
+        log_reload_failure(&err, "The old certificates stay in use");
     core_reload(server->core);
     if (server->options.dev)
         return;
     if (config_load(server->options.configs, server->options.n_configs, &fresh, &err) != OK) {
-        log_error("server", "%s. The log level and the audit devices stay as they are", err_text(&err));
+        log_reload_failure(&err, "The log level and the audit devices stay as they are");
         return;
     }
     enum log_level level;
@@ -497,8 +507,9 @@ static void print_failure(const struct server *server, const struct err *err)
 {
     struct err access = {0};
     fprintf(stderr, "Error: %s\n", err_text(err));
-    if (err->code == ERR_IO && server->data_dir[0] != '\0' && server->config->storage_path != NULL &&
-        data_dir_check_access(server->config->storage_path, &access) != OK)
+    bool may_be_storage = err->code == ERR_IO && server->data_dir[0] != '\0' && server->config->storage_path != NULL;
+    if ((may_be_storage && data_dir_check_access(server->config->storage_path, &access) != OK) ||
+        access_hint_for(err_text(err), &access) != OK)
         fprintf(stderr, "\nHint: %s\n", err_text(&access));
 }
 

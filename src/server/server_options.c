@@ -78,6 +78,11 @@ static int take_first(const struct flag *flags, size_t n, int argc, char **argv)
         used = take(&flags[i], argc, argv);
     if (used <= 0)
         refuse(used < 0 ? "missing value for" : "flag provided but not defined", argv[0]);
+    if (used == 0 && strstr(argv[0], "-dev-skip-init") != NULL)
+        fputs(
+            "A development server keeps no data, so there is no initialization to skip. To keep data, leave out -dev\n"
+            "and use -config.\n",
+            stderr);
     return used > 0 ? used : 0;
 }
 

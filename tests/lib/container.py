@@ -37,7 +37,7 @@ def make_image(root: pathlib.Path, program: pathlib.Path | None = None) -> pathl
         (root / folder).mkdir(parents=True)
     (root / "bin").symlink_to("usr/bin")
     curl = re.findall(r"=> (\S+/libcurl\.so\.4)\n", _output("ldconfig", "-p"))[0]  # loaded at run time, except in a release
-    tools = [f"/usr/bin/{name}" for name in ("openssl", "nc.openbsd", "pgrep", "pkill", "tini")]
+    tools = [f"/usr/bin/{name}" for name in ("openssl", "nc.openbsd", "pgrep", "pkill", "tini", "dumb-init")]
     libraries = {curl, *re.findall(r"(/\S+) \(0x", _output("ldd", program, *tools, curl))}
     _output("cp", "--parents", "-L", "/usr/bin/busybox", *tools, *libraries, root)
     _output("install", "-D", "/etc/ssl/openssl.cnf", root / "usr/lib/ssl/openssl.cnf")
@@ -77,7 +77,7 @@ class Service:
                 f"mount -t overlay overlay -o lowerdir={shlex.quote(str(self.image))},upperdir=upper,workdir=work root",
                 "mount -t proc proc root/proc", "mount -t tmpfs -o mode=755 tmpfs root/dev", "cp -a /dev/null /dev/urandom root/dev",
                 "mkdir -m 1777 root/dev/shm",
-                *(f"mount --mkdir --bind {shlex.quote(str(source))} root{path}" for path, source in sorted(self.mounts.items())),
+                *(f"mount --mkdir --bind {shlex.quote(str(source))} root{shlex.quote(path)}" for path, source in sorted(self.mounts.items())),
                 *["mount -o remount,bind,ro root"] * self.read_only]
 
     def launch(self, *command: str) -> Process:

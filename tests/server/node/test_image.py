@@ -149,6 +149,48 @@ def add_files(service: Service, path: str, **files: str) -> pathlib.Path:
     return folder
 
 
+@pytest.mark.parametrize("user", ["8200:8200", "0:0"])
+def test_pebbles_files_are_refused_and_keep_their_owner(service: Service, user: str) -> None:
+    service.env["BAO_LOCAL_CONFIG"] = 'storage "pebbledb" { path = "/openbao/file" }\nlistener "tcp" { tls_disable = true }'
+    data = add_files(service, "/openbao/file", **dict.fromkeys(["MANIFEST-000001", "CURRENT", "OPTIONS-000003", "LOCK", "000002.log"], ""))
+    subprocess.run(["chown", "-R", "100:1000", data], check=True)
+    data.chmod(0o777)
+    service.user, before = user, owners(data)
+    code, text = service.run("server")
+    assert code == 1 and "contains the data of OpenBao or Vault" in text and owners(data) == before
+
+
+def test_a_file_of_another_user_is_named_with_its_owner_and_the_user_that_helps(service: Service) -> None:
+    keys = add_files(service, "/my keys", **{"tls.key": "", "tls.crt": "", "ca.pem": ""})
+    for name in "tls.key", "ca.pem":
+        os.chown(keys / name, 100, 1000)
+        (keys / name).chmod(0o600)
+    service.env["VAULT_LOCAL_CONFIG"] = json.dumps({
+        "storage": {"raft": {"path": "/vault/file", "retry_join": {"leader_api_addr": "https://127.0.0.1:1", "leader_ca_cert_file": "/my keys/ca.pem"}}},
+        "listener": {"tcp": {"tls_cert_file": "/my keys/tls.crt", "tls_key_file": "/my keys/tls.key"}}})
+    code, text = service.run("server")
+    owner = "belongs to user 100 and group 1000, with mode 0600, and the server runs as user 8200"
+    assert code == 1 and f"Hint: /my keys/tls.key {owner}" in text and f"/my keys/ca.pem {owner}" in text and 'user: "100:1000"' in text
+    assert "Hint: /my keys belongs to user 0" in service.run("server", "-log-file=/my keys/new.log")[1]
+    keys.chmod(0o700)
+    assert "Hint: /my keys belongs to user 0 and group 0, with mode 0700" in service.run("server")[1]
+
+
+@pytest.mark.parametrize("user, expected", [("vault", "100 1000 /home/vault"), ("openbao:openbao", "100 1000 /home/openbao"),
+                                            ("coffer:1000", "8200 1000 /var/lib/coffer"), ("root", "0 0 /root")])
+def test_su_exec_and_dumb_init_run_a_command_as_a_user_with_a_writable_home(service: Service, user: str, expected: str) -> None:
+    service.user, service.entrypoint = "0:0", ["dumb-init", "--", "su-exec"]
+    assert service.run(user, "sh", "-c", "touch ~/.vault-token && echo $(id -u) $(id -G) $HOME") == (0, f"{expected}\n")
+
+
+@pytest.mark.parametrize("user, target, words", [("0:0", "nobody", "no user or group"), ("0:0", "vault:none", "no user or group"),
+                                                 ("8200:8200", "vault", "user: root")])
+def test_su_exec_runs_nothing_if_it_cannot_change_the_user(service: Service, user: str, target: str, words: str) -> None:
+    service.user, service.entrypoint = user, ["su-exec"]
+    code, text = service.run(target, "echo", "has run")
+    assert code == 1 and words in text and "has run" not in text
+
+
 def test_the_user_of_the_charts_can_write_logs_and_files(service: Service) -> None:
     configure(service, "/vault/data")
     service.add_volume("/vault/data")
@@ -327,6 +369,12 @@ def test_a_listener_in_a_stale_local_json_does_not_share_its_port_with_a_changed
     service.env["VAULT_LOCAL_CONFIG"] = leave_local_json(service).replace('"tls_disable"', '"redact_version": true, "tls_disable"')
     code, text = service.run(*command.split())
     assert code == 1 and "two listeners on [::]:8300" in text and "does not replace /vault/config/local.json" in text
+
+
+def test_an_error_in_the_local_configuration_names_the_variable(service: Service) -> None:
+    service.env["VAULT_LOCAL_CONFIG"] = '{"ui": true, "ui": false}'
+    code, text = service.run("server")
+    assert code == 1 and 'VAULT_LOCAL_CONFIG.hcl: line 1: a key appears twice: "ui"' in text
 
 
 def test_a_local_json_that_equals_the_variable_is_read_once(service: Service) -> None:

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "core/node/state/data_dir.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <linux/magic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -25,6 +27,20 @@ static bool may_have(const char *dir, const char *name)
     return !file_is_absent(path);
 }
 
+/* The name may be a pattern, which is looked for only in `dir` itself. */
+static bool may_have_match(const char *dir, const char *name)
+{
+    if (strchr(name, '*') == NULL)
+        return may_have(dir, name);
+    DIR *entries = opendir(dir);
+    bool is_found = false;
+    for (const struct dirent *entry; entries != NULL && !is_found && (entry = readdir(entries)) != NULL;)
+        is_found = fnmatch(name, entry->d_name, 0) == 0;
+    if (entries != NULL)
+        closedir(entries);
+    return is_found;
+}
+
 int data_dir_check(const char *dir, struct err *err)
 {
     static const struct {
@@ -34,9 +50,11 @@ int data_dir_check(const char *dir, struct err *err)
         {"raft/raft.db", "save a snapshot on the other server, and import it"},
         {"core/_keyring", "stop the other server, copy its file storage to Raft with its \"operator migrate\", and "
                           "import the resulting vault.db"},
+        {"MANIFEST-*", "stop OpenBao, copy its pebbledb storage to Raft with its \"operator migrate\", and import the "
+                       "resulting vault.db"},
     };
     for (size_t i = 0; i < sizeof theirs / sizeof theirs[0]; i++)
-        if (may_have(dir, theirs[i].file) && !may_have(dir, "state/data.mdb"))
+        if (may_have_match(dir, theirs[i].file) && !may_have(dir, "state/data.mdb"))
             return err_set(err, ERR_INVALID,
                            "%s/%s: this directory contains the data of OpenBao or Vault. Use an empty directory. To "
                            "take over the data, %s with \"coffer operator import\" (docs/operating/migrating.md)",
