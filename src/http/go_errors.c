@@ -93,7 +93,7 @@ static const struct {
     const char *words;  /* a * stands for the host, which is the last word of libcurl's text */
 } failures[] = {
     {CURLE_COULDNT_RESOLVE_HOST, "", "dial tcp: lookup *: no such host"},
-    {CURLE_COULDNT_RESOLVE_PROXY, "", "proxyconnect tcp: dial tcp: lookup *: no such host"},
+    {CURLE_COULDNT_RESOLVE_PROXY, "", "dial tcp: lookup *: no such host"},
     {CURLE_OPERATION_TIMEDOUT, "", "context deadline exceeded"},
     {CURLE_GOT_NOTHING, "", "EOF"},
     {CURLE_PARTIAL_FILE, "", "unexpected EOF"},
