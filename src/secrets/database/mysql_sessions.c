@@ -108,7 +108,9 @@ static int handle_unidentified(struct sweep *sweep, const struct mysql_session *
     const char *username = sweep->search.username;
     if (json_object_get(sweep->candidates, session->id) == NULL)
         return OK;
-    if (strcmp(session->user, username) == 0 || json_str_is(session->known, "idle_as", username))
+    /* Another user's session may have gone on to a routine of the revoked user since the revocation. */
+    bool shows_user = !sweep->is_recheck && strcmp(session->user, username) == 0;
+    if (shows_user || json_str_is(session->known, "idle_as", username))
         return handle_suspect(sweep, session, err);
     enum next_look when = plan_watch(sweep, session);
     look_again(sweep, when);

@@ -95,6 +95,22 @@ def test_a_procedure_of_short_statements_is_not_polled_while_no_client_sends_any
     wait_for("the session and the lease are gone", lambda: not revoked.is_connected() and not has_lease(root, lease))
 
 
+def test_another_users_session_that_goes_on_to_the_revoked_users_routine_is_spared(root: Client, unique: str, mysql: Server,
+                                                                                   stack: contextlib.ExitStack) -> None:
+    mount = Mount(root, unique).connect(mysql, "coffer").role(WORKER)
+    name, password, lease = mount.user()
+    assert mysql.may(name, password, "CREATE PROCEDURE shop.migration() DO SLEEP(600)")
+    other = Call(stack, mysql, "app", PASSWORD)
+    other.session.client.stdin.write("CALL shop.migration();\n")
+    other.session.client.stdin.flush()
+    assert DOUBT in mount.revoke(lease)
+    other.end()
+    wait_for("it shows the revoked user", lambda: mysql.count(f"id = {other.id} AND user = '{name}'"))
+    assert "were ended" not in mount.revoke(lease) and other.is_connected()
+    root.delete(f"sys/mounts/{unique}").ok(204)
+    mysql.do(f"KILL {other.id}; DROP USER '{name}'")
+
+
 class Doubt:
     """A revoked lease that is kept for another user's call."""
 
