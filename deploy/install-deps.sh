@@ -30,7 +30,7 @@ OPTIONAL_PACKAGES="libraft-dev=0.22.1- libh2o-evloop-dev=2.2.5 liblmdb-dev=0.9. 
 GO_VERSION=1.21 # the first that downloads the toolchain that a module asks for
 TEST_PACKAGES="build-essential python3-venv ccache
     curl jq haproxy nginx iproute2 wrk tcpdump procps git clang clang-tidy lld llvm libclang-rt-dev gnupg zsh fish postgresql
-    mariadb-server pgbouncer redis-server slapd ldap-utils openssh-server openssh-client chromium-driver chromium-headless-shell softhsm2 btrfs-progs
+    mariadb-server pgbouncer redis-server slapd ldap-utils openssh-server openssh-client chromium-driver chromium-headless-shell softhsm2 opensc btrfs-progs
     busybox-static netcat-openbsd tini dumb-init logrotate zstd bzip2 libjemalloc2 lego prometheus samba samba-ad-provision samba-dsdb-modules samba-vfs-modules
     krb5-kdc krb5-admin-server krb5-user mariadb-plugin-gssapi-server mariadb-plugin-gssapi-client"
 PORTABLE_PACKAGES="build-essential ca-certificates dpkg-dev busybox-static python3 debian-archive-keyring"

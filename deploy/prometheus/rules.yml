@@ -85,6 +85,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} lacks a library that a mount needs: see coffer status."
+      - alert: CofferExternalKeyFailing
+        expr: coffer_findings{kind="external_key_failing"} > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot sign with a key in an HSM or KMS: see coffer status."
       - alert: CofferSealFallback
         expr: coffer_findings{kind="seal_fallback"} > 0
         for: 15m

@@ -21,7 +21,7 @@ int aws_kms_open(struct arena *arena, const struct aws_account *account, struct 
 }
 
 /* What it says when it does not want to: {"__type": "com.amazonaws.kms#NotFoundException", "message": "…"} */
-static int read_answer(long status, const struct buf *text, json_t **ret_answer, struct err *err)
+static int read_answer(struct aws_kms *kms, long status, const struct buf *text, json_t **ret_answer, struct err *err)
 {
     json_t *answer = NULL;
     if (json_parse((const char *)text->data, text->len, &answer, NULL) != OK)
@@ -31,19 +31,20 @@ static int read_answer(long status, const struct buf *text, json_t **ret_answer,
         return OK;
     }
     const char *type = json_str(answer, "__type", ""), *hash = strchr(type, '#');
+    kms->is_throttled = status == 429 || strcmp(hash != NULL ? hash + 1 : type, "ThrottlingException") == 0;
     int rc = err_set(err, status >= 500 ? ERR_UPSTREAM : ERR_INVALID, "KMS refuses: %.64s: %.300s",
                      hash != NULL ? hash + 1 : type, json_str(answer, "message", json_str(answer, "Message", "")));
     json_decref(answer);
     return aws_cut_echo(rc, err);
 }
 
-static int call_once(const struct aws_kms *kms, const char *action, const json_t *body, json_t **ret_answer,
-                     struct err *err)
+static int call_once(struct aws_kms *kms, const char *action, const json_t *body, json_t **ret_answer, struct err *err)
 {
     struct buf answer = BUF_INIT;
     struct curl_slist *headers = NULL;
     char *text = json_format(body);
     long status = 0;
+    kms->is_throttled = false;
     CURL *curl = aws_curl_new(kms->account->host, kms->target.url, CONNECT_MS, CALL_MS, &answer);
     aws_add_header(&headers, "Content-Type", "application/x-amz-json-1.1");
     aws_add_header(&headers, "X-Amz-Target", arena_join(kms->arena, "TrentService.", action, NULL));
@@ -53,7 +54,7 @@ static int call_once(const struct aws_kms *kms, const char *action, const json_t
     CURLcode code = curl_easy_perform(curl);
     curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
     int rc = code == CURLE_OK
-                 ? read_answer(status, &answer, ret_answer, err)
+                 ? read_answer(kms, status, &answer, ret_answer, err)
                  : err_set(err, ERR_UPSTREAM, "cannot reach %s: %s", kms->target.url, curl_call_strerror(code));
     curl_call_free(curl);
     curl_slist_free_all(headers);
@@ -78,7 +79,7 @@ int aws_kms_call(struct aws_kms *kms, const char *action, const json_t *body, js
 {
     struct err why = {0};
     int rc = call_once(kms, action, body, ret_answer, &why);
-    if (rc == ERR_INVALID && replace_session(kms))
+    if (rc == ERR_INVALID && !kms->is_throttled && replace_session(kms))
         return call_once(kms, action, body, ret_answer, err);
     return rc == OK ? OK : err_set(err, rc, "%s", err_text(&why));
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * kms.h — AWS's Key Management Service, which encrypts with keys that never leave it.
+ * kms.h — AWS's Key Management Service, which encrypts and signs with keys that never leave it.
  * https://docs.aws.amazon.com/kms/latest/APIReference/
  */
 #ifndef COFFER_AWS_KMS_H
@@ -16,6 +16,7 @@ struct aws_kms {
     const struct aws_account *account;
     struct aws_target target;
     struct aws_keys keys;
+    bool is_throttled; /* the last call was refused because of the rate */
 };
 
 /*
@@ -26,9 +27,9 @@ int aws_kms_open(struct arena *arena, const struct aws_account *account, struct 
                  struct err *err) MUST_CHECK;
 
 /*
- * action: "Encrypt", "Decrypt". Waits, for some seconds at most. It is repeated only if KMS refuses a cached session.
- * ret_answer is a new reference. ERR_INVALID when KMS refuses, with its words; ERR_UPSTREAM when it gives no answer.
- * Any thread.
+ * action: "Encrypt", "Sign" or another. Waits, for some seconds at most. It is repeated only if KMS refuses a cached
+ * session. ret_answer is a new reference. ERR_INVALID when KMS refuses, with its words; ERR_UPSTREAM when it gives no
+ * answer. Any thread.
  */
 int aws_kms_call(struct aws_kms *kms, const char *action, const json_t *body, json_t **ret_answer,
                  struct err *err) MUST_CHECK;

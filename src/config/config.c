@@ -106,7 +106,6 @@ static const struct config_key config_keys[] = {
     {"ha_backend", KEY_WARN, 0, NULL, NULL, NULL},
     {"disable_clustering", KEY_WARN, 0, NULL, NULL, NULL},
     {"disable_printable_check", KEY_WARN, 0, NULL, NULL, NULL},
-    {"kms_library", KEY_WARN, 0, NULL, NULL, NULL},
     {"entropy", KEY_WARN, 0, NULL, NULL, NULL},
     {"log_requests_level", KEY_WARN, 0, NULL, NULL, NULL},
     {0},
@@ -166,6 +165,10 @@ const struct config_block config_blocks[] = {
      "its path, or `*` for all but the root namespace. Each setting comes from the nearest block at or above the "
      "namespace that has it.",
      config_namespace_keys},
+    {"kms_library", config_read_kms_library, "kms_library \"pkcs11\"",
+     "A library for [CA keys in an HSM](../using/how-to/hsm-ca.md). A block that is incomplete, or of another type, is "
+     "ignored with a warning.",
+     config_kms_library_keys},
     {"plugin", config_read_plugin, "plugin \"secret\" \"name\"",
      "A plugin of Vault or OpenBao, with its type and name, and [what it may "
      "use](../operating/plugin-confinement.md#grants). "
@@ -522,6 +525,7 @@ void config_free(struct config *config)
     json_decref(config->audit);
     json_decref(config->user_lockout);
     json_decref(config->namespaces);
+    json_decref(config->kms_libraries);
     json_decref(config->initialize);
     json_decref(config->plugins);
     config_free_registration(&config->registration);

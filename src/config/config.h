@@ -131,6 +131,7 @@ struct config {
     json_t *initialize; /* [{"name", "requests": [{"name", "operation", "path", …}]}]: server/self_init.h; or NULL */
     json_t *user_lockout; /* by type: settings as of a mount (core/records/token/lockout.h); or NULL */
     json_t *namespaces;   /* rules by path ("team/") or "*": core/records/namespace/namespace_rules.h; or NULL */
+    json_t *kms_libraries;                            /* paths of PKCS#11 libraries, by name; or NULL */
     int64_t plugin_file_uid, plugin_file_permissions; /* 755 for 0755; in `plugins` as "file_uid" and "file_mode" */
     char *plugin_directory, *plugin_tmpdir;
     int64_t plugin_max_processes;

@@ -14,7 +14,7 @@
 extern const struct config_key config_storage_keys[], config_join_keys[], config_listener_keys[], config_static_keys[],
     config_awskms_keys[], config_transit_keys[], config_pkcs11_keys[], config_telemetry_keys[], config_audit_keys[],
     config_lockout_keys[], config_request_keys[], config_registration_keys[], config_namespace_keys[],
-    config_plugin_keys[];
+    config_plugin_keys[], config_kms_library_keys[];
 
 /* The one label of a block that has a type: `listener "tcp" { … }`. NULL, and the sentence, when it has none. */
 const char *config_block_type(const char *file, const struct hcl_item *item, struct err *err);
@@ -51,6 +51,9 @@ int config_read_namespace(const char *file, const struct hcl_item *item, struct 
                           struct err *err) MUST_CHECK;
 /* After the last file: completes each namespace's rules with those of the blocks above it. */
 void config_inherit_namespaces(struct config *config);
+/* Adds to kms_libraries, and never fails; of two blocks with one name, the later one holds. */
+int config_read_kms_library(const char *file, const struct hcl_item *item, struct config *config,
+                            struct err *err) MUST_CHECK;
 /* Declares a plugin, or several: JSON can have them in one block. */
 int config_read_plugin(const char *file, const struct hcl_item *item, struct config *config,
                        struct err *err) MUST_CHECK;

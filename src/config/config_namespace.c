@@ -50,6 +50,8 @@ const struct config_key config_namespace_keys[] = {
     {"trusted_plugins", KEY_TEXTS, 0, NULL, "none",
      "Names of the plugins that it may use although they [are not held to these "
      "rules](../operating/plugin-confinement.md#namespaces)."},
+    {"kms_libraries", KEY_TEXTS, 0, NULL, "none",
+     "Names of the `kms_library` blocks that it may use. It can then try PINs at all of their tokens, and lock them."},
     {MAX_NAMESPACES, KEY_COUNT, 0, NULL, "no limit",
      "How many namespaces there may be below it, at any depth. In the block `*`: below each top-level namespace."},
     {0},

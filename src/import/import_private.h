@@ -78,6 +78,7 @@ int import_policies(struct import *import) MUST_CHECK;
 int import_identity(struct import *import) MUST_CHECK;
 /* Imports nothing. Reports policies whose templates locked somebody out on the old server. */
 int import_templates(struct import *import) MUST_CHECK;
+int import_external_keys(struct import *import) MUST_CHECK;
 /* Runs the importer of each mount's engine. */
 int import_engines(struct import *import) MUST_CHECK;
 /* Imports tokens and their cubbyholes. */

@@ -97,8 +97,9 @@ static void leave_out_sealed(struct import *import, const char *root, int depth)
 static int import_contents(struct import *import)
 {
     static import_part *const parts[] = {
-        import_mounts, import_policies, import_identity, import_templates,   import_engines, import_tokens,
-        import_leases, import_mfa,      import_lockouts, import_token_roles, import_rules,   NULL,
+        import_mounts, import_policies, import_identity, import_templates, import_external_keys, import_engines,
+        import_tokens, import_leases,   import_mfa,      import_lockouts,  import_token_roles,   import_rules,
+        NULL,
     };
     return import_parts(import, parts);
 }

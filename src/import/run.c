@@ -89,10 +89,23 @@ static int put_keys(struct import *import)
 static int convert_all_records(struct import *import)
 {
     static import_part *const parts[] = {
-        import_find_version, import_mounts,  import_policies, import_identity,
-        import_templates,    import_engines, import_tokens,   import_leases,
-        import_mfa,          import_system,  import_lockouts, import_token_roles,
-        import_rules,        import_cluster, put_keys,        NULL,
+        import_find_version,
+        import_mounts,
+        import_policies,
+        import_identity,
+        import_templates,
+        import_external_keys,
+        import_engines,
+        import_tokens,
+        import_leases,
+        import_mfa,
+        import_system,
+        import_lockouts,
+        import_token_roles,
+        import_rules,
+        import_cluster,
+        put_keys,
+        NULL,
     };
     int rc = import_parts(import, parts);
     return rc == OK ? import_namespaces(import) : rc;

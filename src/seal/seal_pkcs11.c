@@ -27,7 +27,7 @@
 #include "base/failpoint.h"
 #include "base/json.h"
 #include "base/secret.h"
-#include "seal/hsm.h"
+#include "hsm/hsm.h"
 #include "seal/seal_setting.h"
 #include "seal/seal_type.h"
 

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "external_key/provider.h"
 #include "server/server.h"
 
 #include <netdb.h>
@@ -159,6 +160,7 @@ static void fill_core_options(struct server *server)
     server->core_options.old_seal = config->old_seal;
     server->core_options.user_lockout = config->user_lockout;
     server->core_options.namespaces = config->namespaces;
+    pkcs11_set_libraries(config->kms_libraries);
     server->core_options.non_leader = config->non_leader;
     server->core_options.secondary_log_bytes = config->secondary_log_bytes;
     server->core_options.prometheus_disable = config->prometheus_disable;

@@ -11,6 +11,7 @@
 #include "core/records/browser/cors.h"
 #include "sys/access.h"
 #include "sys/approvals.h"
+#include "sys/external_keys.h"
 #include "sys/handlers.h"
 #include "sys/replication.h"
 #include "sys/sys.h"
@@ -376,6 +377,33 @@ static const struct route routes[] = {
      "Show who would gain and lose access by a change to a policy.", sys_diff_fields, NULL},
     {"policies/lint", OP_UPDATE, sys_policies_lint, ROUTE_NAMESPACED | ROUTE_CHECKS_RIGHTS,
      "Check the text of a policy without storing it.", sys_lint_fields, NULL},
+    {"external-keys/configs/", OP_LIST, sys_external_configs_list, ROUTE_NAMESPACED,
+     "List the configs of external keys.", NULL, NULL},
+    {"external-keys/configs/:config", OP_READ, sys_external_config_read, ROUTE_NAMESPACED,
+     "Read a config of external keys, without its secrets.", NULL, NULL},
+    {"external-keys/configs/:config", OP_UPDATE, sys_external_config_write, ROUTE_NAMESPACED | ROUTE_BLOCKS,
+     "Create or replace a config, which names an HSM or a KMS.", sys_external_config_fields, NULL},
+    {"external-keys/configs/:config", OP_PATCH, sys_external_config_write, ROUTE_NAMESPACED | ROUTE_BLOCKS,
+     "Change part of a config of external keys.", sys_external_config_fields, NULL},
+    {"external-keys/configs/:config", OP_DELETE, sys_external_config_delete, ROUTE_NAMESPACED,
+     "Delete a config and its keys, unless a mount uses one. The device is not changed.", NULL, NULL},
+    {"external-keys/configs/:config/keys/", OP_LIST, sys_external_keys_list, ROUTE_NAMESPACED,
+     "List the external keys of a config.", NULL, NULL},
+    {"external-keys/configs/:config/keys/:key", OP_READ, sys_external_key_read, ROUTE_NAMESPACED,
+     "Read the settings of an external key.", NULL, NULL},
+    {"external-keys/configs/:config/keys/:key", OP_UPDATE, sys_external_key_write, ROUTE_NAMESPACED | ROUTE_BLOCKS,
+     "Name a key pair that exists in the device.", sys_external_key_fields, NULL},
+    {"external-keys/configs/:config/keys/:key", OP_PATCH, sys_external_key_write, ROUTE_NAMESPACED | ROUTE_BLOCKS,
+     "Change part of the settings of an external key.", sys_external_key_fields, NULL},
+    {"external-keys/configs/:config/keys/:key", OP_DELETE, sys_external_key_delete, ROUTE_NAMESPACED,
+     "Delete an external key that no mount uses. It stays in the device.", NULL, NULL},
+    {"external-keys/configs/:config/keys/:key/grants/", OP_LIST, sys_external_grants_list, ROUTE_NAMESPACED,
+     "List the mounts that may use an external key.", NULL, NULL},
+    {"external-keys/configs/:config/keys/:key/grants/*mount", OP_UPDATE, sys_external_grant_write,
+     ROUTE_NAMESPACED | ROUTE_TRIMS,
+     "Allow a mount to use an external key, wherever the mount is moved in its namespace.", NULL, NULL},
+    {"external-keys/configs/:config/keys/:key/grants/*mount", OP_DELETE, sys_external_grant_delete,
+     ROUTE_NAMESPACED | ROUTE_TRIMS, "Stop a mount from using an external key.", NULL, NULL},
     {"policies/password/", OP_LIST, sys_password_list, ROUTE_NAMESPACED, "List the password policies.", NULL, NULL},
     {"policies/password/:name/generate", OP_READ, sys_password_generate, ROUTE_NAMESPACED,
      "Generate a password that meets a password policy.", NULL, NULL},
@@ -576,6 +604,8 @@ static const struct unsupported unsupported[] = {
     {"policies/password/*", PARAMETERS("entropy_source"), "the operating system is the only source", "platform"},
     {"replication/dr/primary/secondary-token", PARAMETERS("secondary_public_key"), "the token is returned in wrap_info",
      NULL},
+    {"external-keys/configs/:config", PARAMETERS("role_arn", "web_identity_token_file", "shared_creds_profile"),
+     "give access keys, or let the server's own role use the key", NULL},
     {"plugins/catalog/*", PARAMETERS("runtime"), "plugins do not run in containers", NULL},
     {"audit/*", PARAMETERS("options.filter", "options.exclude", "options.fallback"), "every device gets every entry",
      NULL},

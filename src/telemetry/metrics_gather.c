@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/json.h"
+#include "core/records/external_key/store.h"
 #include "core/node/cluster/autopilot.h"
 #include "core/context/core.h"
 #include "core/context/metrics.h"
@@ -243,6 +244,7 @@ static void add_audit(json_t *list, struct metrics *metrics)
 
 static void add_handled(json_t *list, struct metrics *metrics)
 {
+    add_metric(list, M_EXTERNAL_KEY_STALE, (double)external_key_stale_count());
     add_metric(list, M_PLUGIN_UNANSWERED, (double)metric_read(&metrics->plugin_unanswered));
     add_metric(list, M_PLUGIN_UNLEASED, (double)metric_read(&metrics->plugin_unleased));
     add_times(list, M_REQUEST, &metrics->handled);

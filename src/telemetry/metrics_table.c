@@ -29,7 +29,7 @@ const struct metric_def metrics_table[METRICS] = {
     [M_ACTIVE] = {"vault.core.active", METRIC_GAUGE, NULL, "1 if this node is active."},
     [M_FINDINGS] = {"coffer.findings", METRIC_GAUGE, "kind",
                     "Slow failures on this node: snapshot_failing, certificate_expiring, disk_filling, clock_skewed, "
-                    "library_missing, quarantine, recovery_keys_missing or seal_fallback."},
+                    "external_key_failing, library_missing, quarantine, recovery_keys_missing or seal_fallback."},
     [M_IN_FLIGHT] = {"vault.core.in_flight_requests", METRIC_GAUGE, NULL, "Requests being processed."},
     [M_REQUEST] = {"vault.core.handle_request", METRIC_SUMMARY, NULL,
                    "Milliseconds to process a request, except logins."},
@@ -71,16 +71,20 @@ const struct metric_def metrics_table[METRICS] = {
     [M_REVOCATIONS_FAILING] = {"coffer.revocation.failing_mounts", METRIC_GAUGE, NULL,
                                "Mounts, or individual databases in them, whose last revocation failed."},
 
-    [M_TARGET_WAITING] = {"coffer.target.waiting", METRIC_GAUGE, "target",
-                          "Requests and revocations that wait for their turn at this AWS service or database."},
+    [M_TARGET_WAITING] =
+        {"coffer.target.waiting", METRIC_GAUGE, "target",
+         "Requests and revocations that wait for their turn at this AWS service, database or key device."},
     [M_TARGET_RUNNING] = {"coffer.target.running", METRIC_GAUGE, "target",
                           "Requests and revocations in progress there."},
     [M_TARGET_PACE] = {"coffer.target.pace", METRIC_GAUGE, "target",
                        "Calls a second that are sent there at most; 0 until it has throttled one."},
-    [M_TARGET_CALLS] = {"coffer.target.calls_total", METRIC_COUNTER, "target", "Calls to this AWS service."},
+    [M_TARGET_CALLS] = {"coffer.target.calls_total", METRIC_COUNTER, "target",
+                        "Calls to this AWS service or key device."},
     [M_TARGET_THROTTLED] = {"coffer.target.throttled_total", METRIC_COUNTER, "target", "Calls that it has throttled."},
     [M_TARGET_REFUSED] = {"coffer.target.refused_total", METRIC_COUNTER, "target",
                           "Requests that got 503 because their turn would not come in time."},
+    [M_EXTERNAL_KEY_STALE] = {"coffer.external_key.stale_responses_total", METRIC_COUNTER, NULL,
+                              "Older CRLs and OCSP responses that were served because an external key could not sign."},
 
     [M_PLUGIN_PROCESSES] = {"coffer.plugin.processes", METRIC_GAUGE, "plugin", "Running processes of this plugin."},
     [M_PLUGIN_STARTS] = {"coffer.plugin.starts_total", METRIC_COUNTER, "plugin", "Attempts to start one."},

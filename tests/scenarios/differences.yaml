@@ -1182,3 +1182,8 @@
   request: POST sys/wrapping/unwrap?revoked
   coffer: '"permission denied: *"'
   in: [control_groups]
+
+- why: A reference to an external key that does not exist is the client's error. OpenBao says so only when it generates a CA.
+  at: [status, errors.0]
+  request: POST pki/keys/generate/kms?missing
+  in: [external_keys]

@@ -55,6 +55,7 @@ from lib.slapd import Slapd
 pytestmark = pytest.mark.coffer_only
 
 NAMES_A_PLACE = re.compile(r"\w\.example\.com|/var/|/etc/|127\.0\.0\.1:\d")
+NEED_A_DEVICE = (HOW_TO / "hsm-ca.md", HOW_TO / "kms-ca.md")  # tests/cluster/operations/test_external_key_how_tos.py follows these
 
 
 # ---- The session ----
@@ -128,7 +129,7 @@ def kubernetes(machine, authority, place):
     cluster.close()
 
 
-@pytest.mark.parametrize("page", [page for page in PAGES if examples_of(page)], ids=is_named)
+@pytest.mark.parametrize("page", [page for page in PAGES if examples_of(page) and page not in NEED_A_DEVICE], ids=is_named)
 def test_the_examples_of_a_page_do_what_it_says(page, request, place):
     examples = examples_of(page)
     has_own_server = any("server -dev" in example.text for example in examples)

@@ -12,7 +12,7 @@ FLOORS="context commit engine records pipeline node" # of src/core, from the bot
 # Its folders, from the bottom. Each includes and calls only those before it.
 FOLDERS="context commit engine engine/totp
     $(printf 'records/%s ' types mount namespace request site browser audit oidc plugin identity expiry event quota token mfa policy approval list \
-        lease rotation credential mount_admin)
+        lease rotation credential external_key mount_admin)
     pipeline/help pipeline
     $(printf 'node/%s ' state site_change health events expiry cluster seal keys namespace snapshot site) node"
 # Engines may use only the contract: the engine floor, and three headers of storage/ that hold no state.
@@ -35,20 +35,22 @@ check() {
         may["config"] = "base"
         may["storage"] = "base"
         may["raft"] = "base storage"
-        may["core"] = "base crypto http archive storage raft config aws target plugin seal snapshot_store event"
-        may["seal"] = "base http storage config aws plugin"
+        may["core"] = "base crypto http archive storage raft config aws target plugin seal snapshot_store event external_key"
+        may["seal"] = "base http storage config aws hsm plugin"
+        may["hsm"] = "base crypto"
+        may["external_key"] = "base crypto aws hsm"
         may["snapshot_store"] = "base http raft aws"
         may["aws"] = "base http target"
         may["aws_mount"] = "base core aws"
-        may["import"] = "base archive storage core plugin seal snapshot_store"
+        may["import"] = "base archive storage core plugin seal snapshot_store external_key"
         may["plugin_mount"] = "base storage core import plugin target"
         may["audit"] = "base http storage raft core"
         may["telemetry"] = "base storage raft core target plugin"
-        may["sys"] = may["audit"] " import target telemetry plugin seal"
+        may["sys"] = may["audit"] " import target telemetry plugin seal external_key"
         may["secrets"] = may["auth"] = "base crypto http archive storage raft core import aws aws_mount target plugin"
         may["api"] = "base crypto storage raft core config snapshot_store event"
         may["cli"] = "base crypto http archive config aws seal"
-        may["server"] = "base http config storage raft core api telemetry plugin plugin_mount"
+        may["server"] = "base http config storage raft core api telemetry plugin plugin_mount external_key"
         may["diagnose"] = "base crypto archive http config storage raft core api plugin seal"
         may["reference"] = "base config core telemetry cli"
         may["main"] = "base config storage raft core sys secrets auth audit api cli server diagnose reference plugin"
@@ -59,7 +61,7 @@ check() {
         hidden["uv.h"] = "raft"
         hidden["nghttp2/"] = "plugin"
         hidden["rnp/"] = "crypto"
-        hidden["p11-kit/"] = "seal"
+        hidden["p11-kit/"] = "hsm"
     }
     # "src/secrets/aws/iam.c" and "secrets/aws/iam.h" are both of the layer secrets.
     function layer_of(path) {

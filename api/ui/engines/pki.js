@@ -62,17 +62,19 @@ async function issueForm(mount) {
 const rolesPanel = async mount => await may([`read ${mount}roles/*`, `write ${mount}roles/*`]) && namesPanel(await placeOf(mount, "/roles/{name}"));
 
 /** Checks for an issuer first, because the server would add a second root next to one that a colleague has just created. */
-async function createRoot(mount, values) {
+async function createRoot(mount, {external_key_ref: key, ...values}) {
   if ((await names(`${mount}issuers`)).length > 0) throw new Error(`Somebody else has created an authority in ${mount} meanwhile. Nothing was changed: reload the page.`);
-  await write(`${mount}root/generate/internal`, values);
+  await write(`${mount}root/generate/${key ? "kms" : "internal"}`, {...values, ...(key && {external_key_ref: key})});
   again();
 }
 
 /** The form for a root certificate, which is all that a mount without an authority shows. */
 const beginning = mount => form({
   fields: [h("h2", null, "This engine has no certificate authority yet"), text("common_name", "Common name", {required: true, placeholder: "Example Root CA"}),
-    text("ttl", "Valid for", {value: "87600h", help: "87600h is ten years"})],
-  verb: "Create a root certificate", needs: `update ${mount}root/generate/internal`, submit: values => createRoot(mount, values),
+    text("ttl", "Valid for", {value: "87600h", help: "87600h is ten years"}),
+    text("external_key_ref", "Key in an HSM or KMS", {placeholder: "config:key",
+      help: "A key from sys/external-keys that is granted to this engine. Leave empty to generate a key in Coffer"})],
+  verb: "Create a root certificate", needs: [`update ${mount}root/generate/internal`, `update ${mount}root/generate/kms`], submit: values => createRoot(mount, values),
   actions: action("Import one, or have it signed elsewhere", link("paths", mount), {kind: "quiet"}),
 });
 

@@ -6,6 +6,7 @@
 
 #include "base/json.h"
 #include "core/node/cluster/reports.h"
+#include "core/node/health/key_watch.h"
 #include "core/node/state/node_private.h"
 
 #define INTERVAL_MS 3000
@@ -18,13 +19,15 @@ const char *const finding_kind_names[FINDING_KINDS] = {
     [FINDING_CLOCK] = "clock_skewed",
     [FINDING_RECOVERY_KEYS] = "recovery_keys_missing",
     [FINDING_QUARANTINE] = "quarantine",
+    [FINDING_EXTERNAL_KEY] = "external_key_failing",
     [FINDING_LIBRARY] = "library_missing",
     [FINDING_SEAL_FALLBACK] = "seal_fallback",
 };
 
 struct findings {
     struct background_job job;
-    json_t *audit_files;          /* see findings_check() */
+    json_t *audit_files; /* see findings_check() */
+    struct key_watch *keys;
     bool had_any;                 /* the job's last run had findings */
     pthread_mutex_t source_mutex; /* held during calls of `source`, which may block */
     certificate_source *source;
@@ -54,8 +57,9 @@ static int64_t run_findings_job(void *arg)
 {
     struct core *core = arg;
     struct findings *findings = core->node->findings;
-    json_t *certificates = served_certificates(findings),
-           *own = findings_check(core, certificates, findings->audit_files);
+    json_t *certificates = served_certificates(findings), *failing_keys = key_watch_failing(findings->keys);
+    json_t *own = findings_check(core, certificates, findings->audit_files, failing_keys);
+    json_decref(failing_keys);
     json_decref(certificates);
     if (json_array_size(own) > 0 || findings->had_any)
         report_send_json(core, NOTE_NODE_FINDINGS, json_incref(own));
@@ -67,12 +71,15 @@ static int64_t run_findings_job(void *arg)
 static void findings_start(struct core *core)
 {
     core->node->findings->audit_files = json_array();
+    core->node->findings->keys = key_watch_start(core);
     job_start(&core->node->findings->job, "findings", INTERVAL_MS, run_findings_job, core);
 }
 
 static void findings_stop(struct core *core)
 {
     job_stop(&core->node->findings->job);
+    key_watch_stop(core->node->findings->keys);
+    core->node->findings->keys = NULL;
     json_decref(core->node->findings->audit_files);
 }
 

@@ -22,6 +22,7 @@ enum finding_kind {
     FINDING_QUARANTINE,
     FINDING_LIBRARY,
     FINDING_SEAL_FALLBACK,
+    FINDING_EXTERNAL_KEY,
     FINDING_KINDS
 };
 extern const char *const finding_kind_names[FINDING_KINDS];
@@ -41,6 +42,6 @@ json_t *findings_of_cluster(struct core *core);
  * array of audit log paths that this function updates while the node is active. It is kept between calls because a node
  * whose audit disk is full steps down, and must still report that disk.
  */
-json_t *findings_check(struct core *core, const json_t *certificates, json_t *audit_files);
+json_t *findings_check(struct core *core, const json_t *certificates, json_t *audit_files, const json_t *failing_keys);
 
 #endif

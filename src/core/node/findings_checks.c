@@ -119,6 +119,15 @@ static void check_libraries(struct check *check)
     json_decref(missing);
 }
 
+static void check_external_keys(struct check *check, const json_t *failing)
+{
+    for (size_t i = 0; i < json_array_size(failing); i++) {
+        const char *name = json_string_value(json_array_get(failing, i));
+        add_finding(check, FINDING_EXTERNAL_KEY, name,
+                    json_sprintf("This node cannot sign with the external key %s. Its log has the reason.", name));
+    }
+}
+
 static void check_seals(struct check *check)
 {
     const struct seals seals = seals_configured(check->core);
@@ -190,7 +199,7 @@ static int check_records(struct request *req, void *arg)
     return rc == OK && check->audit_devices == NULL ? audit_describe(req, &check->audit_devices) : rc;
 }
 
-json_t *findings_check(struct core *core, const json_t *certificates, json_t *audit_files)
+json_t *findings_check(struct core *core, const json_t *certificates, json_t *audit_files, const json_t *failing_keys)
 {
     struct check check = {.core = core, .findings = json_array()};
     uint64_t epoch = core_epoch(core);
@@ -201,6 +210,7 @@ json_t *findings_check(struct core *core, const json_t *certificates, json_t *au
         check_recovery_keys(&check);
     check_clock(&check);
     check_libraries(&check);
+    check_external_keys(&check, failing_keys);
     check_seals(&check);
     check_audit_disks(&check, audit_files);
     check_data_disk(&check);

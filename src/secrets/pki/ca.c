@@ -19,44 +19,56 @@ static json_t *role_of_ca(struct request *req)
 
 /* ---- Its key ---- */
 
-enum source { MADE, MADE_AND_TOLD, EXISTING };
+enum source { MADE, MADE_AND_TOLD, EXISTING, EXTERNAL };
 
 /* A path says it with "exported" where it has more than one way. */
 static int find_source(struct request *req, enum source *ret)
 {
+    static const char *const words[] = {
+        [MADE] = "internal", [MADE_AND_TOLD] = "exported", [EXISTING] = "existing", [EXTERNAL] = "kms"};
     const char *word = json_str(req->captures, "exported", "existing");
-    if (strcmp(word, "internal") != 0 && strcmp(word, "exported") != 0 && strcmp(word, "existing") != 0)
+    enum source source = MADE;
+    while (source < EXTERNAL && strcmp(word, words[source]) != 0)
+        source++;
+    if (strcmp(word, words[source]) != 0)
         return fail(req, ERR_INVALID,
                     "the \"exported\" path parameter must be \"internal\", \"existing\", exported\" or \"kms\"");
-    *ret = strcmp(word, "internal") == 0 ? MADE : strcmp(word, "exported") == 0 ? MADE_AND_TOLD : EXISTING;
+    if (source != EXTERNAL && field_str(req, "external_key_ref", "")[0] != '\0')
+        return fail(req, ERR_INVALID, "cannot specify \"external_key_ref\" on \"%s\"-typed generation requests", word);
+    *ret = source;
     return OK;
 }
 
-static int open_existing(struct request *req, EVP_PKEY **ret_key)
+static int open_existing(struct request *req, enum source source, const char **ret_external_ref, EVP_PKEY **ret_key)
 {
     json_t *item;
     if (field_given(req, "key_type") || field_given(req, "key_bits"))
         return fail(req, ERR_INVALID,
                     "invalid parameter for the kms/existing path parameter, key_type nor key_bits "
                     "arguments can be set in this mode");
+    if (source == EXTERNAL)
+        return key_take_external(req, ret_external_ref, ret_key);
     int rc = item_find(req, &key_items, field_str(req, "key_ref", "default"), &item);
     if (rc != OK)
         return err_wrap(&req->err, "failed to lookup public key from existing key");
+    *ret_external_ref = key_external_ref(item);
     *ret_key = key_open(req, item);
     return *ret_key != NULL ? OK : fail(req, ERR_CORRUPT, "the key %s is damaged", json_str(item, "id", ""));
 }
 
 /* Settles what the role says of the key, too: by it, it is signed. */
-static int find_key(struct request *req, enum source source, json_t *role, EVP_PKEY **ret_key)
+static int find_key(struct request *req, enum source source, json_t *role, const char **ret_external_ref,
+                    EVP_PKEY **ret_key)
 {
     const char *type = field_str(req, "key_type", "rsa");
     int64_t bits = field_int(req, "key_bits", 0), signature_bits = field_int(req, "signature_bits", 0);
-    int rc = source == EXISTING ? open_existing(req, ret_key) : OK;
-    if (rc == OK && source == EXISTING)
+    bool exists = source == EXISTING || source == EXTERNAL;
+    int rc = exists ? open_existing(req, source, ret_external_ref, ret_key) : OK;
+    if (rc == OK && exists)
         type = key_type(*ret_key);
     if (rc == OK)
         rc = key_settle_bits(req, type, &bits, &signature_bits);
-    if (rc == OK && source != EXISTING)
+    if (rc == OK && !exists)
         rc = key_generate(req, type, bits, ret_key);
     json_object_set_new(role, "signature_bits", json_integer(signature_bits));
     return rc;
@@ -82,7 +94,7 @@ static int begin(struct request *req, struct making *making)
         rc = find_source(req, &making->source);
     if (rc == OK)
         rc = order_take(req, &making->order);
-    return rc == OK ? find_key(req, making->source, role, &making->key) : rc;
+    return rc == OK ? find_key(req, making->source, role, &making->order.external_ref, &making->key) : rc;
 }
 
 /* Takes over the answer; returns rc. */
@@ -106,7 +118,9 @@ static int keep_key(struct request *req, const struct making *making, json_t *da
     json_t *item;
     bool is_new;
     int rc = item_take_name(req, &key_items, "key_name", &name);
-    if (rc == OK)
+    if (rc == OK && making->order.external_ref != NULL)
+        rc = key_keep_external(req, making->key, making->order.external_ref, NULL, name, &item);
+    else if (rc == OK)
         rc = key_keep(req, making->key, NULL, name, &item, &is_new);
     if (rc != OK)
         return rc;

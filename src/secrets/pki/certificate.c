@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* certificate.c — an order as a certificate, or as a request for one: its subject, its times, its signature. */
 #include <openssl/err.h>
-#include <openssl/rsa.h>
 #include <string.h>
 
 #include "base/secret.h"
@@ -14,32 +13,14 @@
 
 /* ---- Signing ---- */
 
-static const EVP_MD *digest_for(EVP_PKEY *key, int64_t bits)
+/* own_key signs if the order has no CA. */
+static struct signer signer_of(const struct order *order, EVP_PKEY *own_key)
 {
-    const char *type = key_type(key);
-    if (type == NULL || strcmp(type, "ed25519") == 0)
-        return NULL;
-    if (strcmp(type, "ec") == 0) /* as long as the curve's numbers */
-        bits = EVP_PKEY_get_bits(key) > 384 ? 512 : EVP_PKEY_get_bits(key) > 256 ? 384 : 256;
-    return bits == 512 ? EVP_sha512() : bits == 384 ? EVP_sha384() : EVP_sha256();
-}
-
-EVP_MD_CTX *signing_context(EVP_PKEY *key, int64_t bits, bool is_pss)
-{
-    EVP_MD_CTX *context = EVP_MD_CTX_new();
-    EVP_PKEY_CTX *options;
-    if (context != NULL && EVP_DigestSignInit(context, &options, digest_for(key, bits), NULL, key) == 1 &&
-        (!is_pss || !EVP_PKEY_is_a(key, "RSA") ||
-         (EVP_PKEY_CTX_set_rsa_padding(options, RSA_PKCS1_PSS_PADDING) == 1 &&
-          EVP_PKEY_CTX_set_rsa_pss_saltlen(options, RSA_PSS_SALTLEN_DIGEST) == 1)))
-        return context;
-    EVP_MD_CTX_free(context);
-    return NULL;
-}
-
-static EVP_MD_CTX *context_of(const struct order *order, EVP_PKEY *key)
-{
-    return signing_context(key, json_int(order->role, "signature_bits", 0), json_flag(order->role, "use_pss", false));
+    return (struct signer){.key = order->ca != NULL ? order->ca->key : own_key,
+                           .external_ref = order->ca != NULL ? order->ca->external_ref : order->external_ref,
+                           .purpose = PURPOSE_CERTIFICATE,
+                           .bits = json_int(order->role, "signature_bits", 0),
+                           .is_pss = json_flag(order->role, "use_pss", false)};
 }
 
 const char *signature_name(struct request *req, X509 *certificate)
@@ -170,7 +151,7 @@ static void check_names(struct request *req, X509 *certificate)
         reply_warn_in_header(req, "the certificate has neither a subject nor an alternative name: Java refuses it");
 }
 
-static int check_and_sign(struct request *req, X509 *certificate, bool is_by_role, EVP_MD_CTX *context)
+static int check_and_sign(struct request *req, X509 *certificate, bool is_by_role, const struct signer *signer)
 {
     for (int i = 0; i < X509_get_ext_count(certificate); i++) { /* one that was copied may have this flag in BER */
         X509_EXTENSION *extension = X509_get_ext(certificate, i);
@@ -180,13 +161,14 @@ static int check_and_sign(struct request *req, X509 *certificate, bool is_by_rol
     if (rc != OK)
         return rc;
     check_names(req, certificate);
-    return X509_sign_ctx(certificate, context) > 0 ? OK : failed(req, "unable to sign certificate");
+    rc = sign_certificate(req, signer, certificate);
+    return rc == ERR_INTERNAL ? failed(req, "unable to sign certificate") : rc;
 }
 
 int certificate_make(struct request *req, struct order *order, EVP_PKEY *key, X509 **ret_certificate)
 {
-    EVP_PKEY *signer = order->ca != NULL ? order->ca->key : key;
-    int rc = EVP_PKEY_is_a(signer, "RSA") ? request_takes_time(req) : OK;
+    struct signer signer = signer_of(order, key);
+    int rc = signer_prepare(req, &signer);
     json_t *urls;
     if (rc == OK)
         rc = order_take_validity(req, order);
@@ -196,13 +178,10 @@ int certificate_make(struct request *req, struct order *order, EVP_PKEY *key, X5
         return rc;
     ERR_clear_error();
     X509 *certificate = X509_new();
-    EVP_MD_CTX *context = context_of(order, signer);
-    if (certificate == NULL || context == NULL || !fill(order, key, certificate) ||
-        !extensions_put(req, order, urls, certificate))
+    if (certificate == NULL || !fill(order, key, certificate) || !extensions_put(req, order, urls, certificate))
         rc = failed(req, "unable to create certificate");
     else
-        rc = check_and_sign(req, certificate, !order->is_ca && !order->copies_csr, context);
-    EVP_MD_CTX_free(context);
+        rc = check_and_sign(req, certificate, !order->is_ca && !order->copies_csr, &signer);
     if (rc == OK && order->ca != NULL)
         rc = chain_check(req, order, certificate);
     if (rc == OK && !order->is_ca) {
@@ -217,21 +196,20 @@ int certificate_make(struct request *req, struct order *order, EVP_PKEY *key, X5
 
 int certificate_request(struct request *req, const struct order *order, EVP_PKEY *key, X509_REQ **ret_csr)
 {
-    int rc = EVP_PKEY_is_a(key, "RSA") ? request_takes_time(req) : OK;
+    struct signer signer = signer_of(order, key);
+    int rc = signer_prepare(req, &signer);
     if (rc != OK)
         return rc;
     struct err why = {0};
     X509_REQ *csr = X509_REQ_new();
-    EVP_MD_CTX *context = context_of(order, key);
     ERR_clear_error();
-    if (csr == NULL || context == NULL || X509_REQ_set_version(csr, X509_REQ_VERSION_1) != 1 ||
+    if (csr == NULL || X509_REQ_set_version(csr, X509_REQ_VERSION_1) != 1 ||
         !put_subject(order, X509_REQ_get_subject_name(csr)) || X509_REQ_set_pubkey(csr, key) != 1 ||
         !extensions_put_in_csr(order, field_bool(req, "add_basic_constraints", false), csr) ||
-        X509_REQ_sign_ctx(csr, context) <= 0)
+        (rc = sign_csr(req, &signer, csr)) == ERR_INTERNAL)
         rc = failed(req, "unable to create certificate request");
-    else if (x509_lint_csr(csr, &why) != OK)
+    else if (rc == OK && x509_lint_csr(csr, &why) != OK)
         rc = refuse_malformed(req, &why);
-    EVP_MD_CTX_free(context);
     if (rc == OK)
         *ret_csr = csr;
     else
@@ -242,17 +220,14 @@ int certificate_request(struct request *req, const struct order *order, EVP_PKEY
 int certificate_sign_again(struct request *req, const struct ca *ca, X509 *certificate)
 {
     json_t *urls;
-    int rc = EVP_PKEY_is_a(ca->key, "RSA") ? request_takes_time(req) : OK;
+    struct signer signer = {.key = ca->key, .external_ref = ca->external_ref, .purpose = PURPOSE_CERTIFICATE};
+    int rc = signer_prepare(req, &signer);
     if (rc == OK)
         rc = issuer_urls(req, ca->issuer, &urls);
     if (rc != OK)
         return rc;
-    EVP_MD_CTX *context = signing_context(ca->key, 0, false);
-    if (context == NULL || X509_set_issuer_name(certificate, X509_get_subject_name(ca->certificate)) != 1 ||
+    if (X509_set_issuer_name(certificate, X509_get_subject_name(ca->certificate)) != 1 ||
         !extensions_put_issuer(ca, urls, certificate))
-        rc = failed(req, "error signing self-issued certificate");
-    else
-        rc = check_and_sign(req, certificate, false, context);
-    EVP_MD_CTX_free(context);
-    return rc;
+        return failed(req, "error signing self-issued certificate");
+    return check_and_sign(req, certificate, false, &signer);
 }

@@ -11,6 +11,8 @@
  *
  * While others revoke one after the other, what a list rests on has changed by the time that it is to be kept. After
  * some tries it is answered and not kept, which nothing can hinder; the next list says the same and what came since.
+ *
+ * While an external key cannot sign, the last list is served until it expires, although it may be behind.
  */
 #include <openssl/err.h>
 #include <string.h>
@@ -71,19 +73,27 @@ X509_REVOKED *crl_add(X509_CRL *crl, const char *serial, int64_t time_s, int rea
     return is_added ? revoked : NULL;
 }
 
-/* Calls visit, unless it is NULL, with each name in a directory. ret_n: how many there are. */
-static int each(struct request *req, const char *dir, int (*visit)(struct request *req, const char *name, void *arg),
-                void *arg, size_t *ret_n)
+typedef int name_visit(struct request *req, const char *name, void *arg);
+
+static int visit_names(struct request *req, struct names *names, name_visit *visit, void *arg)
 {
-    struct names *names = names_new(NULL, 0);
-    int rc = mount_names(req, dir, names);
-    names_sort(names);
-    *ret_n = names_count(names);
-    for (size_t i = 0; rc == OK && visit != NULL && i < *ret_n; i++) {
+    int rc = OK;
+    for (size_t i = 0, n = names_count(names); rc == OK && i < n; i++) {
         struct arena others = arena_aside(req);
         rc = visit(req, names_at(names, i), arg);
         arena_back(req, others);
     }
+    return rc;
+}
+
+/* Calls visit with each name in a directory. */
+static int each(struct request *req, const char *dir, name_visit *visit, void *arg)
+{
+    struct names *names = names_new(NULL, 0);
+    int rc = mount_names(req, dir, names);
+    names_sort(names);
+    if (rc == OK)
+        rc = visit_names(req, names, visit, arg);
     names_free(names);
     return rc;
 }
@@ -111,8 +121,7 @@ static int add_one(struct request *req, const char *serial, void *arg)
 /* Those in a directory that are the authority's. */
 static int add_all(struct request *req, const struct ca *ca, const char *dir, X509_CRL *crl)
 {
-    size_t n;
-    return each(req, dir, add_one, &(struct adding){json_str(ca->issuer, "authority", ""), crl}, &n);
+    return each(req, dir, add_one, &(struct adding){json_str(ca->issuer, "authority", ""), crl});
 }
 
 static int delete_one(struct request *req, const char *name, void *dir)
@@ -122,8 +131,7 @@ static int delete_one(struct request *req, const char *name, void *dir)
 
 static int clear(struct request *req, const char *dir)
 {
-    size_t n;
-    return each(req, dir, delete_one, (void *)dir, &n);
+    return each(req, dir, delete_one, (void *)dir);
 }
 
 /* ---- Its signature ---- */
@@ -156,31 +164,39 @@ static bool put_times(X509_CRL *crl, int64_t now_s, int64_t next_s)
 }
 
 /* revocation_signature_algorithm: "SHA384WithRSAPSS" */
-EVP_MD_CTX *revocation_context(const struct ca *ca, bool allows_pss)
+struct signer revocation_signer(const struct ca *ca, enum signature_purpose purpose)
 {
     const char *algorithm = json_str(ca->issuer, "revocation_signature_algorithm", "");
     int64_t bits = strstr(algorithm, "384") != NULL ? 384 : strstr(algorithm, "512") != NULL ? 512 : 256;
-    return signing_context(ca->key, bits, allows_pss && strstr(algorithm, "PSS") != NULL);
+    bool allows_pss = purpose == PURPOSE_CRL; /* Go's OCSP client cannot verify PSS */
+    return (struct signer){ca->key, ca->external_ref, purpose, bits, allows_pss && strstr(algorithm, "PSS") != NULL};
+}
+
+static bool put_terms(X509_CRL *crl, const struct ca *ca, const struct crl_terms *terms)
+{
+    return X509_CRL_set_version(crl, X509_CRL_VERSION_2) == 1 &&
+           X509_CRL_set_issuer_name(crl, X509_get_subject_name(ca->certificate)) == 1 &&
+           put_times(crl, terms->made_s, terms->next_s) && put_number(crl, NID_crl_number, terms->number) &&
+           (terms->base < 0 || put_number(crl, NID_delta_crl, terms->base)) && put_authority(crl, ca) &&
+           X509_CRL_sort(crl) == 1;
 }
 
 int crl_sign(struct request *req, const struct ca *ca, const struct crl_terms *terms, X509_CRL *crl,
              struct buf *ret_der)
 {
-    EVP_MD_CTX *context = revocation_context(ca, true);
+    struct signer signer = revocation_signer(ca, PURPOSE_CRL);
     unsigned char *der = NULL;
-    bool is_signed = context != NULL && X509_CRL_set_version(crl, X509_CRL_VERSION_2) == 1 &&
-                     X509_CRL_set_issuer_name(crl, X509_get_subject_name(ca->certificate)) == 1 &&
-                     put_times(crl, terms->made_s, terms->next_s) && put_number(crl, NID_crl_number, terms->number) &&
-                     (terms->base < 0 || put_number(crl, NID_delta_crl, terms->base)) && put_authority(crl, ca) &&
-                     X509_CRL_sort(crl) == 1 && X509_CRL_sign_ctx(crl, context) > 0;
-    int len = is_signed ? i2d_X509_CRL(crl, &der) : 0;
+    int rc = signer_prepare(req, &signer);
+    if (rc == OK)
+        rc = put_terms(crl, ca, terms) ? sign_crl(req, &signer, crl) : ERR_INTERNAL;
+    int len = rc == OK ? i2d_X509_CRL(crl, &der) : 0;
     if (len > 0)
         buf_put(ret_der, der, (size_t)len);
     OPENSSL_free(der);
-    EVP_MD_CTX_free(context);
     ERR_clear_error();
-    return len > 0 ? OK
-                   : fail(req, ERR_INTERNAL, "the list cannot be signed by issuer %s", json_str(ca->issuer, "id", ""));
+    if (len > 0 || (rc != OK && rc != ERR_INTERNAL))
+        return rc;
+    return fail(req, ERR_INTERNAL, "the list cannot be signed by issuer %s", json_str(ca->issuer, "id", ""));
 }
 
 /* ---- Making it ---- */
@@ -214,6 +230,8 @@ static int keep(struct request *req, const struct ca *ca, bool is_delta, const j
     if (!is_to_keep(req))
         return OK;
     int rc = mount_put(req, path_in(req, is_delta ? "deltas/" : "lists/", ca), list);
+    if (rc == OK && is_delta && ca->external_ref != NULL)
+        rc = mount_put(req, path_in(req, "last-deltas/", ca), list);
     return rc == OK && !is_delta ? mount_put_new(req, path_in(req, "sizes/", ca), json_integer(size)) : rc;
 }
 
@@ -229,6 +247,8 @@ static int store(struct request *req, const struct ca *ca, const json_t *config,
         *ret_list = json_pack("{s:o, s:I, s:I, s:I, s:I}", "der", text_base64(der.data, der.len), "number", number,
                               "base", base, "made_s", now_s, "next_s", next_s);
         request_own(req, *ret_list);
+        if (ca->external_ref != NULL)
+            json_object_set_new(*ret_list, "is_external", json_true());
         rc = keep(req, ca, base != 0, *ret_list, (int)der.len);
     }
     buf_close(&der);
@@ -252,12 +272,34 @@ static int put_freshest(struct request *req, const struct ca *ca, X509_CRL *crl)
     return is_put ? OK : fail(req, ERR_INTERNAL, "delta_crl_distribution_points cannot be put on the list");
 }
 
-/* disable: a list on which there is nothing. It takes time by what stands on it, whatever signs it. */
+/* A list takes time by what stands on it, whatever signs it. */
+static int prepare(struct request *req, const struct ca *ca)
+{
+    struct signer signer = revocation_signer(ca, PURPOSE_CRL);
+    return ca->external_ref != NULL ? signer_prepare(req, &signer) : request_takes_time(req);
+}
+
+/* The unlisted ones are deleted only once the list is signed, since the last list may be served instead. */
+static int store_complete(struct request *req, const struct ca *ca, const json_t *config, int64_t last_number,
+                          X509_CRL *crl, json_t **ret_list)
+{
+    const char *dir = unlisted_dir(req, ca);
+    struct names *unlisted = names_new(NULL, 0);
+    int rc = json_flag(config, "disable", false) ? OK : mount_names(req, dir, unlisted);
+    names_sort(unlisted);
+    if (rc == OK)
+        rc = store(req, ca, config, last_number + (int64_t)names_count(unlisted) + 1, 0, crl, ret_list);
+    if (rc == OK && is_to_keep(req))
+        rc = visit_names(req, unlisted, delete_one, (void *)dir);
+    names_free(unlisted);
+    return rc;
+}
+
+/* disable: a list on which there is nothing. */
 static int make(struct request *req, const struct ca *ca, const json_t *config, const json_t *last, json_t **ret_list)
 {
     bool is_disabled = json_flag(config, "disable", false);
-    size_t n_unlisted = 0;
-    int rc = request_takes_time(req);
+    int rc = prepare(req, ca);
     if (rc != OK)
         return rc;
     X509_CRL *crl = is_disabled ? NULL : last_of(last);
@@ -271,19 +313,15 @@ static int make(struct request *req, const struct ca *ca, const json_t *config, 
         rc = check_entries(req, config, crl);
     if (rc == OK)
         rc = put_freshest(req, ca, crl);
-    if (rc == OK && !is_disabled)
-        rc = each(req, unlisted_dir(req, ca), NULL, NULL, &n_unlisted);
-    if (rc == OK && n_unlisted > 0 && is_to_keep(req))
-        rc = clear(req, unlisted_dir(req, ca));
     if (rc == OK)
-        rc = store(req, ca, config, json_int(last, "number", 0) + (int64_t)n_unlisted + 1, 0, crl, ret_list);
+        rc = store_complete(req, ca, config, json_int(last, "number", 0), crl, ret_list);
     X509_CRL_free(crl);
     return rc;
 }
 
 static int make_delta(struct request *req, const struct ca *ca, const json_t *config, int64_t base, json_t **ret_list)
 {
-    int rc = request_takes_time(req);
+    int rc = prepare(req, ca);
     if (rc != OK)
         return rc;
     X509_CRL *crl = X509_CRL_new();
@@ -327,6 +365,20 @@ static int check_size(struct request *req, const struct ca *ca)
     return rc == OK && is_long ? request_takes_time(req) : rc == ERR_NOTFOUND ? OK : rc;
 }
 
+/* rc: the result of making a new list. If an external key has failed, returns `last` (may be NULL) while it is valid.
+ */
+static int fall_back(struct request *req, const struct ca *ca, int rc, json_t *last, json_t **ret_list)
+{
+    if (!signer_is_unavailable(ca->external_ref, rc))
+        return rc;
+    if (request_clock_s(req) >= json_int(last, "next_s", 0))
+        return rc == ERR_INVALID ? req->err.code = ERR_UPSTREAM : rc; /* not to be taken for a mount without issuers */
+    req->err = (struct err){0};
+    external_key_count_stale();
+    *ret_list = last;
+    return OK;
+}
+
 static int get_list(struct request *req, const struct ca *ca, const json_t *config, json_t **ret_list)
 {
     json_t *list = NULL;
@@ -342,7 +394,19 @@ static int get_list(struct request *req, const struct ca *ca, const json_t *conf
     if (rc == OK && !is_old)
         rc = is_behind(req, ca, config, &is_old);
     *ret_list = list;
-    return (rc == OK && is_old) || rc == ERR_NOTFOUND ? make(req, ca, config, list, ret_list) : rc;
+    if (rc != ERR_NOTFOUND && (rc != OK || !is_old))
+        return rc;
+    json_t *former = json_object_get(list, "former");
+    return fall_back(req, ca, make(req, ca, config, list, ret_list), former != NULL ? former : list, ret_list);
+}
+
+static int renew_delta(struct request *req, const struct ca *ca, const json_t *config, int64_t base, json_t **ret_list)
+{
+    json_t *last = NULL;
+    int rc = make_delta(req, ca, config, base, ret_list);
+    if (signer_is_unavailable(ca->external_ref, rc) && mount_get(req, path_in(req, "last-deltas/", ca), &last) == OK)
+        request_own(req, last);
+    return fall_back(req, ca, rc, json_int(last, "base", 0) == base ? last : NULL, ret_list);
 }
 
 /* One is void when anything was revoked since (revoked_put()), or there is another list to be added to. */
@@ -354,7 +418,7 @@ static int get_delta(struct request *req, const struct ca *ca, const json_t *con
         request_own(req, *ret_list);
     if (rc == OK && json_int(*ret_list, "base", 0) == base && !is_ending(req, *ret_list))
         return OK;
-    return rc == OK || rc == ERR_NOTFOUND ? make_delta(req, ca, config, base, ret_list) : rc;
+    return rc == OK || rc == ERR_NOTFOUND ? renew_delta(req, ca, config, base, ret_list) : rc;
 }
 
 /* The certificates of a retired issuer still point to its CRL. Any issuer with the same name and key can sign that. */
@@ -406,7 +470,7 @@ int crl_get(struct request *req, const char *ref, bool is_delta, struct buf *ret
     return rc;
 }
 
-/* The number stays: it must grow. */
+/* The number stays: it must grow. So does the list of an external key, as "former", for fall_back(). */
 int crl_forget(struct request *req)
 {
     json_t *names, *name, *list;
@@ -421,7 +485,8 @@ int crl_forget(struct request *req)
         rc = mount_get(req, path, &list);
         if (rc != OK)
             return rc;
-        json_t *rest = json_pack("{s:O}", "number", json_object_get(list, "number"));
+        json_t *former = json_flag(list, "is_external", false) ? list : json_object_get(list, "former");
+        json_t *rest = json_pack("{s:O, s:O*}", "number", json_object_get(list, "number"), "former", former);
         json_decref(list);
         rc = mount_put_new(req, path, rest);
         if (rc != OK)

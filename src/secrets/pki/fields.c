@@ -188,11 +188,15 @@ const struct field pki_verbatim_fields[] = {
 #define WAY                                                                                                            \
     {                                                                                                                  \
         "exported", FIELD_STRING,                                                                                      \
-            "internal to keep the private key in the server, exported to return it as well, or existing to use the "   \
-            "key in key_ref.",                                                                                         \
-            .choices = "internal exported existing"                                                                    \
+            "internal to keep the private key in the server, exported to return it as well, existing to use the "      \
+            "key in key_ref, or kms to use the one in external_key_ref.",                                              \
+            .choices = "internal exported existing kms"                                                                \
     }
-#define ITS_KEY {"key_name", FIELD_STRING, "Name for the new key."}, KEY_REF
+#define EXTERNAL_KEY_REF                                                                                               \
+    {                                                                                                                  \
+        "external_key_ref", FIELD_LINE, "For kms: a key in sys/external-keys, as config:key."                          \
+    }
+#define ITS_KEY {"key_name", FIELD_STRING, "Name for the new key."}, KEY_REF, EXTERNAL_KEY_REF
 
 const struct field pki_root_fields[] = {WAY,       {"issuer_name", FIELD_STRING, "Name for the new issuer."},
                                         NAMES,     TIMES,
@@ -262,6 +266,8 @@ const struct field pki_issuer_fields[] = {
 
 const struct field pki_key_fields[] = {KEY_REF, {"key_name", FIELD_STRING, "New name of the key."}, {0}};
 const struct field pki_key_generate_fields[] = {KEY_TYPE, {"key_name", FIELD_STRING, "Name for the new key."}, {0}};
+const struct field pki_key_external_fields[] = {
+    EXTERNAL_KEY_REF, {"key_name", FIELD_STRING, "Name for the new key."}, {0}};
 const struct field pki_key_import_fields[] = {
     {"pem_bundle", FIELD_STRING, "Private key in PEM.", .flags = FIELD_SENSITIVE | FIELD_MULTILINE},
     {"key_name", FIELD_STRING, "Name for the new key."},

@@ -53,7 +53,14 @@ void ca_close(struct ca *ca)
     *ca = (struct ca){0};
 }
 
-static int open_key(struct request *req, struct ca *ca)
+/* Moves to a thread that may wait before a key is generated. The claim is new if the mount has changed namespaces. */
+static int prepare_external(struct request *req, const json_t *key)
+{
+    int rc = external_key_prepare(req, key_external_ref(key), PURPOSE_CERTIFICATE, &(bool){false});
+    return rc == OK ? external_key_claim(req, key_external_ref(key), json_str(key, "public", "")) : rc;
+}
+
+static int open_key(struct request *req, struct ca *ca, enum usage usage)
 {
     json_t *key;
     int rc = key_of_certificate(req, ca->certificate, &key);
@@ -64,7 +71,10 @@ static int open_key(struct request *req, struct ca *ca)
                     "unable to fetch corresponding key for issuer %s; unable to use this issuer for signing",
                     json_str(ca->issuer, "id", ""));
     ca->key = key_open(req, key);
-    return ca->key != NULL ? OK : fail(req, ERR_CORRUPT, "the key of issuer %s is damaged", json_str(key, "id", ""));
+    ca->external_ref = key_external_ref(key);
+    if (ca->key == NULL)
+        return fail(req, ERR_CORRUPT, "the key of issuer %s is damaged", json_str(key, "id", ""));
+    return ca->external_ref != NULL && usage == USAGE_ISSUE ? prepare_external(req, key) : OK;
 }
 
 int ca_open_item(struct request *req, const json_t *issuer, enum usage usage, struct ca *ret_ca)
@@ -76,7 +86,7 @@ int ca_open_item(struct request *req, const json_t *issuer, enum usage usage, st
                                        : fail(req, ERR_INVALID, "issuer %s is not allowed to do this: see its usage",
                                               json_str(issuer, "id", ""));
     if (rc == OK && usage != USAGE_READ)
-        rc = open_key(req, ret_ca);
+        rc = open_key(req, ret_ca, usage);
     if (rc != OK)
         ca_close(ret_ca);
     return rc;

@@ -118,38 +118,62 @@ static json_t *private_base64(const EVP_PKEY *key)
     return text;
 }
 
-static int store(struct request *req, const EVP_PKEY *key, const char *id, const char *name, const char *by_public,
-                 const unsigned char *der, size_t len, json_t **ret_item)
-{
-    char new_id[37];
-    random_uuid(new_id);
-    if (id == NULL)
-        id = new_id;
-    *ret_item = json_pack("{s:s, s:s, s:s, s:o, s:o}", "id", id, "name", name, "type", key_type(key), "private",
-                          private_base64(key), "public", text_base64(der, len));
-    if (*ret_item == NULL)
-        return fail(req, ERR_INTERNAL, "the key cannot be written");
-    request_own(req, *ret_item);
-    int rc = item_save(req, &key_items, *ret_item);
-    if (rc == OK)
-        rc = mount_put_new(req, by_public, json_pack("{s:s}", "id", id));
-    return rc == OK ? item_make_default(req, &key_items, *ret_item, true) : rc;
-}
-
-int key_keep(struct request *req, const EVP_PKEY *key, const char *id, const char *name, json_t **ret_item,
-             bool *ret_is_new)
+/* Looks the key up, and otherwise stores it. external_ref: NULL for a private key. */
+static int keep(struct request *req, const EVP_PKEY *key, const char *external_ref, json_t *item, json_t **ret_item)
 {
     unsigned char *der = NULL;
     int len = key_type(key) != NULL ? i2d_PUBKEY(key, &der) : 0;
     if (len <= 0)
         return fail(req, ERR_INVALID, "only keys of type rsa, ec and ed25519 can be used");
     const char *by_public = path_of_public(req, der, (size_t)len);
-    int rc = find(req, by_public, ret_item);
-    *ret_is_new = rc == OK && *ret_item == NULL;
-    if (*ret_is_new)
-        rc = store(req, key, id, name, by_public, der, (size_t)len, ret_item);
+    json_object_set_new(item, "public", text_base64(der, (size_t)len));
     OPENSSL_free(der);
+    int rc = find(req, by_public, ret_item);
+    if (rc != OK || *ret_item != NULL)
+        return rc;
+    json_object_set_new(item, "type", json_string(key_type(key)));
+    if (external_ref != NULL ? json_object_set_new(item, "external_ref", json_string(external_ref)) != 0
+                             : json_object_set_new(item, "private", private_base64(key)) != 0)
+        return fail(req, ERR_INTERNAL, "the key cannot be written");
+    *ret_item = item;
+    rc = item_save(req, &key_items, item);
+    if (rc == OK)
+        rc = mount_put_new(req, by_public, json_pack("{s:O}", "id", json_object_get(item, "id")));
+    return rc == OK ? item_make_default(req, &key_items, item, true) : rc;
+}
+
+/* Owned by the request. */
+static json_t *item_named(struct request *req, const char *id, const char *name)
+{
+    char new_id[37];
+    random_uuid(new_id);
+    json_t *item = json_pack("{s:s, s:s}", "id", id != NULL ? id : new_id, "name", name);
+    request_own(req, item);
+    return item;
+}
+
+int key_keep(struct request *req, const EVP_PKEY *key, const char *id, const char *name, json_t **ret_item,
+             bool *ret_is_new)
+{
+    json_t *item = item_named(req, id, name);
+    int rc = keep(req, key, NULL, item, ret_item);
+    *ret_is_new = rc == OK && *ret_item == item;
     return rc;
+}
+
+const char *key_external_ref(const json_t *item)
+{
+    return json_str(item, "external_ref", NULL);
+}
+
+int key_keep_external(struct request *req, const EVP_PKEY *key, const char *ref, const char *id, const char *name,
+                      json_t **ret_item)
+{
+    int rc = keep(req, key, ref, item_named(req, id, name), ret_item);
+    if (rc == OK && !json_str_is(*ret_item, "external_ref", ref))
+        return fail(req, ERR_INVALID, "this mount already has the same key pair, as key %s",
+                    json_str(*ret_item, "id", ""));
+    return rc == OK ? external_key_claim(req, ref, json_str(*ret_item, "public", "")) : rc;
 }
 
 int key_forget(struct request *req, const json_t *item, bool *ret_was_default)
@@ -158,11 +182,15 @@ int key_forget(struct request *req, const json_t *item, bool *ret_was_default)
     int rc =
         text_bytes(json_str(item, "public", ""), &der) ? mount_delete(req, path_of_public(req, der.data, der.len)) : OK;
     buf_close(&der);
+    if (rc == OK && key_external_ref(item) != NULL)
+        rc = external_key_release(req, key_external_ref(item));
     return rc == OK ? item_delete(req, &key_items, item, ret_was_default) : rc;
 }
 
 EVP_PKEY *key_open(struct request *req, const json_t *item)
 {
+    if (key_external_ref(item) != NULL)
+        return key_cache_key(mount_key_owner(req), key_decode_public, json_str(item, "public", ""));
     return key_cache_key(mount_key_owner(req), key_decode_private, json_str(item, "private", ""));
 }
 

@@ -2,12 +2,15 @@
 /* keys.c — the keys of issuers: making one by itself, naming it, taking it away. */
 #include <string.h>
 
+#include "base/format.h"
 #include "secrets/pki/pki_private.h"
 
 json_t *key_describe(const json_t *item)
 {
-    return json_pack("{s:O, s:O, s:O}", "key_id", json_object_get(item, "id"), "key_name",
-                     json_object_get(item, "name"), "key_type", json_object_get(item, "type"));
+    const char *ref = key_external_ref(item);
+    return json_pack("{s:O, s:O, s:s, s:s*}", "key_id", json_object_get(item, "id"), "key_name",
+                     json_object_get(item, "name"), "key_type",
+                     ref != NULL ? "external-key" : json_str(item, "type", ""), "external_key_ref", ref);
 }
 
 static int find(struct request *req, json_t **ret_item)
@@ -117,6 +120,37 @@ int pki_key_generate(struct request *req)
         json_t *data = key_describe(item);
         if (strcmp(req->mount_relative, "keys/generate/exported") == 0)
             json_object_set_new(data, "private_key", key_pem(key, false));
+        reply_data(req, data);
+    }
+    EVP_PKEY_free(key);
+    return rc;
+}
+
+int key_take_external(struct request *req, const char **ret_ref, EVP_PKEY **ret_key)
+{
+    *ret_ref = field_str(req, "external_key_ref", "");
+    if ((*ret_ref)[0] == '\0')
+        return fail(req, ERR_INVALID, "%s",
+                    json_object_get(req->captures, "exported") != NULL
+                        ? "must specify \"external_key_ref\" on \"kms\"-typed generation requests"
+                        : "\"external_key_ref\" is required for kms typed key generation");
+    int rc = request_require_format(req, FORMAT_2_6, "external keys");
+    return rc == OK ? external_key_public(req, *ret_ref, ret_key) : rc;
+}
+
+int pki_key_generate_external(struct request *req)
+{
+    const char *name, *ref;
+    EVP_PKEY *key = NULL;
+    json_t *item;
+    int rc = item_take_name(req, &key_items, "key_name", &name);
+    if (rc == OK)
+        rc = key_take_external(req, &ref, &key);
+    if (rc == OK)
+        rc = key_keep_external(req, key, ref, NULL, name, &item);
+    if (rc == OK) {
+        json_t *data = key_describe(item);
+        json_object_set(data, "key_type", json_object_get(item, "type"));
         reply_data(req, data);
     }
     EVP_PKEY_free(key);

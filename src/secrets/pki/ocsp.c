@@ -75,19 +75,28 @@ static int add_status(struct request *req, const struct ca *ca, const json_t *co
     return is_added ? OK : ERR_INTERNAL;
 }
 
-static int fill(struct request *req, const struct ca *ca, OCSP_REQUEST *asked, OCSP_BASICRESP *basic)
+static int add_statuses(struct request *req, const struct ca *ca, const json_t *config, OCSP_REQUEST *asked,
+                        OCSP_BASICRESP *basic)
 {
-    json_t *config;
-    int rc = crl_config(req, &config);
+    int rc = OK;
     for (int i = 0; rc == OK && i < OCSP_request_onereq_count(asked); i++)
         rc = add_status(req, ca, config, OCSP_onereq_get0_id(OCSP_request_onereq_get0(asked, i)), basic);
+    return rc;
+}
+
+static int fill(struct request *req, const struct ca *ca, const json_t *config, OCSP_REQUEST *asked,
+                OCSP_BASICRESP **basic)
+{
+    struct signer signer = revocation_signer(ca, PURPOSE_OTHER_STATUS);
+    int rc = ca->external_ref == NULL ? signer_prepare(req, &signer) : OK;
+    if (rc == OK)
+        rc = add_statuses(req, ca, config, asked, *basic);
     if (rc != OK)
         return rc;
-    EVP_MD_CTX *context = revocation_context(ca, false); /* Go's OCSP client cannot verify PSS */
-    (void)OCSP_copy_nonce(basic, asked);
-    bool is_signed = context != NULL && OCSP_basic_sign_ctx(basic, ca->certificate, context, NULL, OCSP_NOCERTS) == 1;
-    EVP_MD_CTX_free(context);
-    return is_signed ? OK : ERR_INTERNAL;
+    if (ca->external_ref != NULL)
+        return ocsp_sign_external(req, ca, config_seconds(config, "ocsp_expiry"), basic);
+    (void)OCSP_copy_nonce(*basic, asked);
+    return sign_ocsp(req, &signer, ca->certificate, *basic);
 }
 
 /* ret_basic: NULL unless the status is that it was successful. Other codes: of the store. */
@@ -104,17 +113,17 @@ static int work_out(struct request *req, OCSP_REQUEST *asked, int *ret_status, O
         rc = json_flag(config, "ocsp_disable", false)
                  ? ERR_DENIED
                  : find_issuer(req, OCSP_onereq_get0_id(OCSP_request_onereq_get0(asked, 0)), &ca);
-    if (rc == OK && EVP_PKEY_is_a(ca.key, "RSA"))
-        rc = request_takes_time(req);
     if (rc == OK) {
         *ret_basic = OCSP_BASICRESP_new();
-        rc = fill(req, &ca, asked, *ret_basic);
+        rc = fill(req, &ca, config, asked, ret_basic);
     }
+    bool is_later = signer_is_unavailable(ca.external_ref, rc);
     ca_close(&ca);
     *ret_status = rc == OK           ? OCSP_RESPONSE_STATUS_SUCCESSFUL
+                  : is_later         ? OCSP_RESPONSE_STATUS_TRYLATER
                   : rc == ERR_DENIED ? OCSP_RESPONSE_STATUS_UNAUTHORIZED
                                      : OCSP_RESPONSE_STATUS_INTERNALERROR;
-    return rc == ERR_DENIED || rc == ERR_INTERNAL ? OK : rc;
+    return is_later || rc == ERR_DENIED || rc == ERR_INTERNAL ? OK : rc;
 }
 
 static int reply_response(struct request *req, int status, OCSP_BASICRESP *basic)

@@ -4,6 +4,7 @@
 
 #include "core/engine/record.h"
 #include "secrets/pki/acme/acme.h"
+#include "secrets/pki/ocsp_cache.h"
 
 /* Certificates for who proves that a name is his (RFC 8555). Each of these directories has its own accounts. */
 #define ACME(above)                                                                                                    \
@@ -48,8 +49,7 @@ static const struct route routes[] = {
      "Generate a private key and issue its certificate with this issuer.", pki_issue_fields,
      .second_path_of = "sign/:role"},
     {"issuer/:issuer_ref/sign/:role", OP_UPDATE, pki_sign, 0, "Issue a certificate for a CSR with this issuer.",
-     pki_sign_fields,
-     .second_path_of = "issue/:role"},
+     pki_sign_fields, .second_path_of = "issue/:role"},
     {"issuer/:issuer_ref/sign-verbatim", OP_UPDATE, pki_sign_verbatim, 0,
      "Sign a CSR as it is, without checks, with this issuer.", pki_verbatim_fields,
      .second_path_of = "issue/:role sign/:role"},
@@ -107,6 +107,8 @@ static const struct route routes[] = {
     {"keys/generate/internal", OP_UPDATE, pki_key_generate, 0, "Generate a key.", pki_key_generate_fields, NULL},
     {"keys/generate/exported", OP_UPDATE, pki_key_generate, 0, "Generate a key and return it.", pki_key_generate_fields,
      .variant = "exported"},
+    {"keys/generate/kms", OP_UPDATE, pki_key_generate_external, 0, "Add a key that stays in an HSM or a KMS.",
+     pki_key_external_fields, NULL},
     {"keys/import", OP_UPDATE, pki_key_import, 0, "Import a key.", pki_key_import_fields, NULL},
     {"key/:key_ref", OP_READ, pki_key_read, 0, "Read a key's name and type, without the key itself.", NULL, NULL},
     {"key/:key_ref", OP_UPDATE, pki_key_write, 0, "Rename a key.", pki_key_fields, NULL},
@@ -203,10 +205,14 @@ static const struct route routes[] = {
     {0},
 };
 
+#define UNSUPPORTED_MANAGED_KEYS PARAMETERS("managed_key_name", "managed_key_id"), "use external_key_ref with kms", NULL
+
 static const struct unsupported unsupported[] = {
-    {"*generate/*", UNSUPPORTED_EXTERNAL_KEYS},
-    {"root/rotate/*", UNSUPPORTED_EXTERNAL_KEYS},
-    {"intermediate/cross-sign", UNSUPPORTED_EXTERNAL_KEYS},
+    {"keys/generate/internal", PARAMETERS("external_key_ref"), "use keys/generate/kms", NULL},
+    {"keys/generate/exported", PARAMETERS("external_key_ref"), "use keys/generate/kms", NULL},
+    {"*generate/*", UNSUPPORTED_MANAGED_KEYS},
+    {"root/rotate/*", UNSUPPORTED_MANAGED_KEYS},
+    {"intermediate/cross-sign", UNSUPPORTED_MANAGED_KEYS},
     {"roles/:name", PARAMETERS("serial_number_source"), "restrict them with allowed_serial_numbers", "json-csr"},
     {"issuer/:issuer_ref", PARAMETERS("enable_time_checks"), "an expired issuer is reported in a warning", NULL},
     {"*sign-self-issued", PARAMETERS("require_matching_certificate_algorithms"), "the algorithms are not compared",
@@ -234,6 +240,7 @@ const struct engine pki_engine = {
     .tidy = run_hourly,
     .credential_names = PARAMETERS("serial_number"),
     .credential_store = &pki_credential_store,
+    .forget = ocsp_cache_clear,
     .import = &pki_importer,
     .unsupported = unsupported,
 };

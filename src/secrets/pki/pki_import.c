@@ -27,13 +27,50 @@ static int leave_out(struct import *import, const char *path, int rc)
 
 /* ---- Keys ---- */
 
+static int keep_external_key(struct import *import, const char *id, const json_t *value, const EVP_PKEY *key)
+{
+    struct request *req = import_request(import);
+    const char *text = json_str(value, "external_key_ref", "");
+    const char *ref = arena_strndup(&req->arena, text, strcspn(text, "\n")); /* OpenBao ends it with a line feed */
+    json_t *item;
+    int rc = key_keep_external(req, key, ref, id, json_str(value, "name", ""), &item);
+    if (rc != OK)
+        return rc;
+    import_count(import, "keys");
+    rc = external_key_check(req, ref);
+    if (rc != ERR_INVALID)
+        return rc;
+    import_leave_out(
+        import, import_path(import, "config/key/", id),
+        arena_printf(&req->arena, "Its issuers cannot sign yet: %s.", err_text(&req->err)),
+        arena_printf(&req->arena, "Create the key %s in sys/external-keys, and grant it to this mount.", ref));
+    req->err = (struct err){0};
+    return OK;
+}
+
+static int import_external_key(struct import *import, const char *id, const json_t *value)
+{
+    const char *pem = json_str(value, "public_key", "");
+    BIO *bio = pem_open(pem, strlen(pem));
+    EVP_PKEY *key = bio != NULL ? PEM_read_bio_PUBKEY(bio, NULL, NULL, NULL) : NULL;
+    int rc = key != NULL && !EVP_PKEY_is_a(key, "ED25519")
+                 ? keep_external_key(import, id, value, key)
+                 : fail(import_request(import), ERR_INVALID, "an external key must be RSA or EC");
+    EVP_PKEY_free(key);
+    BIO_free(bio);
+    return leave_out(import, import_path(import, "config/key/", id), rc);
+}
+
 static int import_key(struct import *import, const char *id, json_t *value, void *arg)
 {
     const char *pem = json_str(value, "private_key", "");
     json_t *item;
     bool is_new;
     (void)arg;
-    import_check_members(import, "key", value, "id name private_key_type private_key public_key");
+    import_check_members(import, "key", value,
+                         "id name private_key_type private_key public_key external_key_type external_key_ref");
+    if (json_str_is(value, "private_key_type", "external-key"))
+        return import_external_key(import, id, value);
     BIO *bio = pem_open(pem, strlen(pem));
     EVP_PKEY *key = bio != NULL ? PEM_read_bio_PrivateKey(bio, NULL, NULL, NULL) : NULL;
     BIO_free(bio);

@@ -10,7 +10,8 @@
  * An issuer's authority is a hash of its name and its public key: issuers that have both in common, as one that was
  * renewed has, are the same to whoever checks a certificate, and have one list. Serial numbers are texts: "1f:a0:…".
  *
- *   keys/<id>                      {"id", "name", "type", "private" (PKCS #8), "public"}, in base64
+ *   keys/<id>                      {"id", "name", "type", "private" (PKCS #8), "public"}, in base64; of an external
+ *                                  key, "external_ref" instead of "private"
  *   key-of/<hash>                  the id of the key with this public one
  *   issuers/<id>                   see issuer.c
  *   issuers-changed                see issuers_note_change()
@@ -21,6 +22,7 @@
  *   unlisted/<authority>/<serial>  what was revoked since the last list
  *   lists/<authority>              {"der", "number", "made_s", "next_s"}
  *   deltas/<authority>             likewise, with "base": the number of the list that it adds to
+ *   last-deltas/<authority>        of an external key: a copy that revocations do not delete
  *   sizes/<authority>              of its list, in bytes
  *   tidied                         see tidy_when.c
  *   warned                         see expiring.c
@@ -39,6 +41,7 @@
 #include "core/engine/engine.h"
 #include "core/engine/request.h"
 #include "secrets/item.h"
+#include "secrets/pki/signer.h"
 
 #define LONG_PEM 65536 /* what is longer takes a while to read */
 
@@ -77,9 +80,17 @@ const char *key_type(const EVP_PKEY *key);
  * ret_item: the request's. */
 int key_keep(struct request *req, const EVP_PKEY *key, const char *id, const char *name, json_t **ret_item,
              bool *ret_is_new) MUST_CHECK;
+/* The same for the public half of an external key. ERR_INVALID if the mount has that key pair in another way. */
+int key_keep_external(struct request *req, const EVP_PKEY *key, const char *ref, const char *id, const char *name,
+                      json_t **ret_item) MUST_CHECK;
+/* The reference to an external key; NULL for a key that is stored here. */
+const char *key_external_ref(const json_t *item);
+/* keys.c: fetches the public half of the key in the parameter external_key_ref; the caller frees it. */
+int key_take_external(struct request *req, const char **ret_ref, EVP_PKEY **ret_key) MUST_CHECK;
 /* The item of the key whose public part a certificate has; NULL when it is not here. */
 int key_of_certificate(struct request *req, const X509 *certificate, json_t **ret_item) MUST_CHECK;
-/* Cached: the caller frees it and must not change it. NULL when it is damaged. */
+/* Cached: the caller frees it and must not change it. NULL when it is damaged. Of an external key, it is
+ * the public half. */
 EVP_PKEY *key_open(struct request *req, const json_t *item);
 /* Takes it away; as item_delete(). */
 int key_forget(struct request *req, const json_t *item, bool *ret_was_default) MUST_CHECK;
@@ -97,7 +108,8 @@ enum usage { USAGE_READ = 0, USAGE_ISSUE = 1, USAGE_CRL = 2, USAGE_OCSP = 4, USA
 struct ca {
     const json_t *issuer; /* the request's */
     X509 *certificate;
-    EVP_PKEY *key; /* NULL when it is not here */
+    EVP_PKEY *key;            /* NULL when it is not here */
+    const char *external_ref; /* key_external_ref() */
 };
 
 /*
@@ -171,6 +183,7 @@ struct order {
     X509_REQ *csr;       /* or NULL: the key is made here */
     EVP_PKEY *csr_key;   /* key_der_of_csr(); borrowed */
     const struct ca *ca; /* who signs; NULL: itself */
+    const char *external_ref; /* without a ca: key_external_ref() of its own key */
     bool is_ca;
     bool copies_csr; /* its subject and extensions are taken as they are */
     bool is_proved;  /* by ACME: of the CSR's subject nothing counts but the name, which was proved */
@@ -236,8 +249,6 @@ int certificate_request(struct request *req, const struct order *order, EVP_PKEY
 int certificate_sign_again(struct request *req, const struct ca *ca, X509 *certificate) MUST_CHECK;
 /* The request's parameter `csr`; the caller frees it. */
 int csr_take(struct request *req, X509_REQ **ret_csr) MUST_CHECK;
-/* What signs with a key: bits of SHA-2 for RSA. The caller frees it; NULL when the key cannot. */
-EVP_MD_CTX *signing_context(EVP_PKEY *key, int64_t bits, bool is_pss);
 
 /* ---- answer.c: everything is PEM until it is answered ---- */
 
@@ -306,11 +317,17 @@ struct crl_terms {
  * is unspecified. Borrowed; NULL for what is no number or time.
  */
 X509_REVOKED *crl_add(X509_CRL *crl, const char *serial, int64_t time_s, int reason);
-/* signing_context() by the issuer's revocation_signature_algorithm. */
-EVP_MD_CTX *revocation_context(const struct ca *ca, bool allows_pss);
+/* Signs by the issuer's revocation_signature_algorithm. */
+struct signer revocation_signer(const struct ca *ca, enum signature_purpose purpose);
 /* Signs it and appends it, in DER. */
 int crl_sign(struct request *req, const struct ca *ca, const struct crl_terms *terms, X509_CRL *crl,
              struct buf *ret_der) MUST_CHECK;
+
+/*
+ * ocsp_external.c: signs a response with an external key, or replaces it with a cached one that says the same. valid_s:
+ * ocsp_expiry. Errors as for sign_ocsp().
+ */
+int ocsp_sign_external(struct request *req, const struct ca *ca, int64_t valid_s, OCSP_BASICRESP **basic) MUST_CHECK;
 
 /* ---- unlisted.c ---- */
 
@@ -389,6 +406,7 @@ int pki_key_write(struct request *req);
 int pki_key_delete(struct request *req);
 int pki_keys_list(struct request *req);
 int pki_key_generate(struct request *req);
+int pki_key_generate_external(struct request *req);
 int pki_key_import(struct request *req);
 
 int pki_fetch_ca(struct request *req);
@@ -429,10 +447,10 @@ struct revoke_result pki_lease_revoke(struct request *req, const struct ended_le
 
 extern const struct field pki_role_fields[], pki_issue_fields[], pki_sign_fields[], pki_verbatim_fields[],
     pki_root_fields[], pki_csr_fields[], pki_intermediate_fields[], pki_self_issued_fields[], pki_import_fields[],
-    pki_issuer_fields[], pki_key_fields[], pki_key_generate_fields[], pki_key_import_fields[], pki_urls_fields[],
-    pki_crl_fields[], pki_crl_combine_fields[], pki_crl_sign_fields[], pki_cluster_fields[], pki_default_fields[],
-    pki_revoke_fields[], pki_serial_fields[], pki_acme_fields[], pki_acme_request_fields[], pki_ocsp_fields[],
-    pki_tidy_fields[], pki_auto_tidy_fields[], pki_acme_revoke_fields[];
+    pki_issuer_fields[], pki_key_fields[], pki_key_generate_fields[], pki_key_external_fields[],
+    pki_key_import_fields[], pki_urls_fields[], pki_crl_fields[], pki_crl_combine_fields[], pki_crl_sign_fields[],
+    pki_cluster_fields[], pki_default_fields[], pki_revoke_fields[], pki_serial_fields[], pki_acme_fields[],
+    pki_acme_request_fields[], pki_ocsp_fields[], pki_tidy_fields[], pki_auto_tidy_fields[], pki_acme_revoke_fields[];
 
 /* pki_import.c: data of OpenBao and Vault. */
 extern const struct importer pki_importer;

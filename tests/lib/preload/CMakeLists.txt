@@ -12,6 +12,13 @@ target_compile_options(own_iv PRIVATE -fno-sanitize=all)
 target_link_options(own_iv PRIVATE -fno-sanitize=all)
 target_link_libraries(own_iv PRIVATE ${CMAKE_DL_LIBS})
 
+# SoftHSM with faults on demand (tests/lib/key_devices.py).
+add_library(faulty_hsm SHARED faulty_hsm.c)
+target_include_directories(faulty_hsm SYSTEM PRIVATE ${P11_INCLUDE})
+target_compile_options(faulty_hsm PRIVATE -fno-sanitize=all)
+target_link_options(faulty_hsm PRIVATE -fno-sanitize=all)
+target_link_libraries(faulty_hsm PRIVATE ${CMAKE_DL_LIBS})
+
 # libmariadb without TLS (tests/server/secrets/test_database_tls.py).
 add_library(no_tls SHARED no_tls.c)
 target_include_directories(no_tls SYSTEM PRIVATE ${MARIADB_INCLUDE})

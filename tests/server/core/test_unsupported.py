@@ -23,8 +23,9 @@ REFUSED = [
      "skip_static_role_import_rotation self_managed auth_type service_account_json use_private_ip use_psc"),
     ("database/static-roles/a", "self_managed_password"),
     ("kv/metadata/a kv/detailed-metadata/a", "exclude_deleted"),
-    (("pki/root/generate/a pki/root/rotate/a pki/intermediate/generate/a pki/keys/generate/internal ssh/config/ca "
-      "transit/keys/a transit/keys/a/rotate"),
+    ("pki/root/generate/a pki/root/rotate/a pki/intermediate/generate/a pki/keys/generate/kms", "managed_key_name managed_key_id"),
+    ("sys/external-keys/configs/a", "role_arn web_identity_token_file shared_creds_profile"),
+    ("pki/keys/generate/internal pki/keys/generate/exported ssh/config/ca transit/keys/a transit/keys/a/rotate",
      "managed_key_name managed_key_id external_key_ref"),
     ("pki/roles/a", "serial_number_source=json-csr"),
     ("pki/issuer/a", "enable_time_checks"),

@@ -13,6 +13,7 @@ from server.core.test_settings import Walk
 from lib import import_data, jwt_auth, oidc, slapd
 from lib.client import Client
 from lib.importing import report_of, run_import, save, started
+from lib.key_devices import Kms
 from lib.kubernetes import Cluster
 from lib.node import Bao, Node
 from lib.write_back import RAW, WriteBack, routes_of
@@ -45,6 +46,10 @@ def test_writing_back_any_object_changes_no_record(nodes: Any, tmp_path: pathlib
         routes, paths = routes_of(node.root), node.root.read("sys/internal/specs/openapi").ok(200).json["paths"]
         for path, body in {**MORE, "auth/oidc/config": {"jwt_validation_pubkeys": world.certificate}}.items():
             node.root.write(path, **body).ok()
+        kms = Kms(tmp_path)
+        request.addfinalizer(kms.close)
+        node.root.write("sys/external-keys/configs/a", **kms.config).ok()
+        node.root.write("sys/external-keys/configs/a/keys/a", **kms.new_key()).ok()
         walks = [Walk(world, route, fields_of(paths[f"/{route}"])) for route in CASES]
         for walk in walks if is_filled else []:
             walk.set_each()

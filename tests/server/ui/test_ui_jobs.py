@@ -1,8 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """Common tasks in the web UI other than editing secrets, performed in a real browser."""
+import pathlib
+
 import pytest
 
+from lib.browser import Browser
+from lib.key_devices import Ca, Kms
 from lib.moto import ALLOW_ALL
+from lib.node import Node
 from lib.pages import visit
 from lib.process import wait_for
 
@@ -143,6 +148,21 @@ def test_an_application_gets_new_credentials(site, inside):
     inside.sees(role)
     secret = next(code.text for code in inside.driver.find_elements("css selector", "code") if code.text not in (role, ""))
     site.root.write("auth/approle/login", role_id=role, secret_id=secret).ok(200)
+
+
+def test_a_ca_is_created_with_a_key_in_kms(site: Node, inside: Browser, tmp_path: pathlib.Path, request: pytest.FixtureRequest) -> None:
+    kms = Kms(tmp_path)
+    request.addfinalizer(kms.close)
+    ca = Ca(site.root, "audited").grant(kms.config, kms.new_key())
+    visit(inside, "#/pki/audited/")
+    inside.fill(common_name="Example Root", external_key_ref="audited:other")
+    inside.press("Create a root certificate")
+    inside.sees("does not exist")
+    inside.fill(external_key_ref=ca.ref)
+    inside.press("Create a root certificate")
+    inside.sees("Issue a certificate")
+    assert site.root.read("audited/key/default").data["external_key_ref"] == ca.ref
+    site.root.delete("sys/mounts/audited").ok(204)
 
 
 def test_a_certificate_is_issued_looked_at_and_revoked(site, inside):

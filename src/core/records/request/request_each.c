@@ -9,6 +9,7 @@
 #include "core/engine/request.h"
 #include "core/records/namespace/namespace_private.h"
 #include "core/records/namespace/realm.h"
+#include "core/records/request/request_read_only.h"
 #include "core/records/request/request_run.h"
 #include "storage/barrier/realm.h"
 
@@ -45,7 +46,7 @@ static void each_in(struct core *core, uint64_t epoch, const char *dir, visit_fn
             if (strlen(page.after) != NAMESPACE_ID_MAX || barrier_realm_is_open(core->barrier, page.after))
                 fn(core, epoch, page.after, arg);
         }
-    } while (n == IDS_AT_ONCE && core_leader_epoch(core) == epoch);
+    } while (n == IDS_AT_ONCE && (epoch == EPOCH_READ_ONLY || core_leader_epoch(core) == epoch));
     json_decref(page.ids);
 }
 

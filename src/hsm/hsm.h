@@ -1,19 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * hsm.h — encrypts and decrypts with a key that stays in an HSM, through its maker's PKCS#11 library.
+ * hsm.h — encrypts, decrypts and signs with a key that stays in an HSM, through its maker's PKCS#11 library.
  * https://docs.oasis-open.org/pkcs11/pkcs11-base/v2.40/
  *
- * The library is loaded when it is first needed, and is set up and put away with each session: so one that has lost its
- * device finds it again.
+ * A library is loaded when it is first needed, and is shared by all sessions. It is finalized when the last one ends,
+ * so that a library that has lost its device finds it again.
  *
- * Threads: any, but one session at a time; and any call may wait for ever.
+ * Threads: any, one for each session. Any call may block for ever.
  */
-#ifndef COFFER_CORE_SEAL_HSM_H
-#define COFFER_CORE_SEAL_HSM_H
+#ifndef COFFER_HSM_HSM_H
+#define COFFER_HSM_HSM_H
 
+#include <openssl/types.h>
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "base/buf.h"
 #include "base/err.h"
 
 #define HSM_IV       12
@@ -24,6 +26,7 @@ struct hsm_place {
     const char *library; /* a file */
     const char *slot;    /* its number, decimal or 0x… */
     const char *token_label;
+    const char *serial; /* may be NULL */
     const char *pin;
 };
 
@@ -53,6 +56,8 @@ struct hsm;
  */
 int hsm_open(const struct hsm_place *place, struct hsm **ret_hsm, struct err *err) MUST_CHECK;
 void hsm_close(struct hsm *hsm);
+/* Like hsm_close(), but stays logged in until the library has been idle for a minute. Use it only after a success. */
+void hsm_release(struct hsm *hsm);
 
 /* ERR_INVALID when the token has no such key, or several; ERR_UPSTREAM when it does not want to. */
 int hsm_encrypt(struct hsm *hsm, const struct hsm_key *key, const void *data, size_t len, struct hsm_box *ret,
@@ -60,5 +65,19 @@ int hsm_encrypt(struct hsm *hsm, const struct hsm_key *key, const void *data, si
 /* The same; and ERR_CORRUPT when other than `size` bytes come out. */
 int hsm_decrypt(struct hsm *hsm, const struct hsm_key *key, const struct hsm_box *box, void *ret_data, size_t size,
                 struct err *err) MUST_CHECK;
+
+/* ---- Signing. Only the label and the ID of a struct hsm_key are used. Errors as for hsm_encrypt(). ---- */
+
+enum hsm_scheme { HSM_ECDSA, HSM_RSA_PKCS, HSM_RSA_PSS };
+/* Accepts "CKM_ECDSA", "rsa-pkcs-pss", "0x1041" and the like. */
+bool hsm_scheme_of(const char *mechanism, enum hsm_scheme *ret_scheme);
+/* Whether this is a slot's number: decimal, or hex after 0x. */
+bool hsm_is_slot(const char *text);
+
+/* The public half of an RSA or EC key pair. The caller frees it. */
+int hsm_public_key(struct hsm *hsm, const struct hsm_key *key, EVP_PKEY **ret_key, struct err *err) MUST_CHECK;
+/* Appends the signature of a digest, encoded as X.509 needs it. The salt of PSS is as long as the digest. */
+int hsm_sign(struct hsm *hsm, const struct hsm_key *key, enum hsm_scheme scheme, const EVP_MD *md,
+             const unsigned char *digest, struct buf *ret_signature, struct err *err) MUST_CHECK;
 
 #endif
