@@ -28,6 +28,7 @@ REPLACED = {
     r"auth/cert/crls/{name}": "its two fields exclude each other",
     r"totp/keys/{name}": "a write makes or imports a key, and the other fields describe that key",
     r"sys/config/ui/headers/{header}": "the values are the only setting",
+    r"sys/external-keys/configs/{config}(/keys/{key})?": "as in OpenBao, POST replaces and PATCH changes",
 }
 
 NO_SETTINGS = {

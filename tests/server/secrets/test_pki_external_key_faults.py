@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from typing import Any
 
 import pytest
+from cryptography import x509
 from cryptography.x509.ocsp import OCSPCertStatus, OCSPResponseStatus
 
 from lib.importing import started
@@ -158,3 +159,32 @@ def test_requests_without_a_token_cause_a_bounded_number_of_signatures(site: Sit
     assert signatures <= clients * (1 + 5) + 20 + seconds + 1  # clients that miss at the same time may each sign; the node tests once
     assert ca.ocsp(leaves[5]).certificate_status == OCSPCertStatus.GOOD
     ca.issue()
+
+
+def test_a_request_that_runs_again_after_a_conflict_stores_one_certificate(site: Site, unique: str) -> None:
+    ca = site.granted("hsm", unique).generate()
+    stored = len(ca.client.list(f"{unique}/certs").data["keys"])
+    site.hsm.fail("hung")
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        issuing = pool.submit(ca.try_issue)
+        wait_for("the device is signing", (site.hsm.faults / "waiting").exists)
+        ca.client.patch(f"{unique}/roles/web", organization="Changed").ok()
+        site.hsm.heal()
+        certificate = x509.load_pem_x509_certificate(issuing.result().ok(200).data["certificate"].encode())
+    assert "O=Changed" in certificate.subject.rfc4514_string()
+    assert len(ca.client.list(f"{unique}/certs").data["keys"]) == stored + 1
+
+
+def test_a_snapshot_that_is_restored_without_the_device_serves_its_crl_and_names_what_is_missing(site: Site, nodes: Any, unique: str) -> None:
+    ca, other = site.granted("hsm", unique).generate(), started(nodes.node())
+    leaf = ca.issue()
+    ca.revoke(leaf)
+    assert ca.revoked() == {leaf.serial_number}
+    other.root.request("POST", "sys/storage/raft/snapshot-force", raw=ca.client.read("sys/storage/raft/snapshot").ok(200).raw).ok()
+    wait_for("it is sealed", lambda: other.status()["sealed"])
+    other.unseal(site.node.keys)
+    other.wait_active()
+    restored = Ca(other.root, unique)
+    assert restored.revoked() == {leaf.serial_number}
+    restored.try_issue().refused(502, "no block kms_library")
+    wait_for("it has a finding", lambda: f"external key {ca.ref}" in other.cli("status", token=other.keys.root_token).stdout, every=0.5)
