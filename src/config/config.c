@@ -219,8 +219,8 @@ static bool was_read(const char *file, struct settings *settings)
 /* As in Vault, JSON may repeat the blocks that there can be several of. Any other repeated key would lose a value. */
 static int parse(const char *file, const struct buf *text, struct hcl **ret_hcl, struct err *err)
 {
-    static const char *const repeatable[] = {"listener", "tcp",    "unix",       "retry_join",   "seal",
-                                             "audit",    "plugin", "initialize", "user_lockout", NULL};
+    static const char *const repeatable[] = {"listener", "tcp",        "unix",         "retry_join",  "seal", "audit",
+                                             "plugin",   "initialize", "user_lockout", "kms_library", NULL};
     int rc = hcl_parse_repeated((const char *)text->data, text->len, repeatable, ret_hcl, err);
     return rc == OK ? OK : err_wrap(err, "%s", file);
 }

@@ -254,3 +254,14 @@ def test_the_import_keeps_an_issuer_with_a_pkcs11_key_and_names_what_is_missing(
     coffer.root.write(lost.key_path, label="ca").ok(204)
     coffer.root.write(f"{lost.key_path}/grants/lost").ok(204)
     lost.issue()
+
+
+def test_json_may_repeat_the_library_block_or_list_several(nodes: Any, tmp_path: pathlib.Path) -> None:
+    hsm, node = Hsm(tmp_path), nodes.node()
+    a, b, c = ({"name": name, "library": str(hsm.library)} for name in "abc")
+    extra = tmp_path / "libraries.json"
+    extra.write_text(f'{{"kms_library": {json.dumps({"pkcs11": a})}, "kms_library": {json.dumps([{"pkcs11": [b, c]}])}}}')
+    node.env, node.launcher = hsm.env, ["sh", "-c", f'exec "$@" -config={extra}', "sh"]
+    started(node)
+    for name in "abc":
+        node.root.write(f"{CONFIGS}/{name}", **hsm.config | {"lib": name}).ok(204)
