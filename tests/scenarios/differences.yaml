@@ -195,7 +195,12 @@
   request: ["GET identity/oidc/.well-known/*", "POST identity/oidc/introspect"]
   in: [identity_oidc, namespaces_identity, namespaces_logins]
 
-- why: The same of what a provider answers.
+- why: Discovery names all that the provider supports (RFC 9700, 2.1.1).
+  at: ["code_challenge_methods_supported*", "grant_types_supported*"]
+  request: "GET identity/oidc/provider/*/.well-known/openid-configuration"
+  in: [identity_provider, namespaces_identity]
+
+- why: A provider's answers also end their last line, and are not cached.
   at: [ends in a newline, header cache-control]
   request: "* identity/oidc/provider/*"
   in: [identity_provider, namespaces_identity]

@@ -6,7 +6,7 @@
 static const struct upgrade_rule *const areas[] = {
     upgrade_namespace_rules, upgrade_access_rules,   upgrade_login_rules, upgrade_database_rules,
     upgrade_aws_rules,       upgrade_engine_rules,   upgrade_ssh_rules,   upgrade_command_rules,
-    upgrade_server_rules,    upgrade_approval_rules,
+    upgrade_server_rules,    upgrade_approval_rules, upgrade_provider_rules,
 };
 
 const struct upgrade_rule *upgrade_rules(void)

@@ -51,6 +51,7 @@ extern const struct upgrade_rule upgrade_namespace_rules[];
 extern const struct upgrade_rule upgrade_access_rules[];
 extern const struct upgrade_rule upgrade_login_rules[];
 extern const struct upgrade_rule upgrade_approval_rules[];
+extern const struct upgrade_rule upgrade_provider_rules[];
 extern const struct upgrade_rule upgrade_database_rules[];
 extern const struct upgrade_rule upgrade_aws_rules[];
 extern const struct upgrade_rule upgrade_engine_rules[];

@@ -156,6 +156,12 @@ static const struct field provider_fields[] = {
 };
 static const struct field provider_list_fields[] = {
     {"allowed_client_id", FIELD_STRING, "Return only the providers that this client ID may use."}, LIST_FIELDS, {0}};
+static const struct field verify_redirect_fields[] = {
+    {"name", FIELD_STRING, "Name of the provider."},
+    {"client_id", FIELD_STRING, "ID of the client."},
+    {"redirect_uri", FIELD_STRING, "URI to compare with the client's redirect_uris."},
+    {0},
+};
 static const struct field authorize_fields[] = {
     {"name", FIELD_STRING, "Name of the provider."},
     {"client_id", FIELD_STRING, "ID of the client to log in to."},
@@ -346,6 +352,9 @@ static const struct route routes[] = {
      "Get an authorization code that logs the caller in to a client.", authorize_fields, NULL},
     {PROVIDER "/authorize", OP_UPDATE, provider_authorize, ROUTE_PLAIN,
      "Get an authorization code that logs the caller in to a client.", authorize_fields, NULL},
+    {PROVIDER "/verify-redirect", OP_READ, provider_verify_redirect, ROUTE_UNAUTH | ROUTE_PLAIN,
+     "Check that a redirect URI belongs to a client, before the login page sends an error there.",
+     verify_redirect_fields, NULL},
     {PROVIDER "/token", OP_UPDATE, provider_token, ROUTE_UNAUTH | ROUTE_PLAIN | ROUTE_BLOCKS,
      "Exchange an authorization code or client credentials for tokens.", token_fields, NULL},
     {PROVIDER "/userinfo", OP_READ, provider_userinfo, ROUTE_UNAUTH | ROUTE_PLAIN,

@@ -229,11 +229,12 @@ int provider_discovery(struct request *req)
     json_t *offered = json_deep_copy(json_list_at(provider, "scopes_supported"));
     json_array_append_new(offered, json_string("openid"));
     json_t *told = json_pack(
-        "{s:s, s:b, s:b, s:o, s:[s], s:o, s:[], s:[s], s:[s], s:[sss]}", "issuer", issuer,
+        "{s:s, s:b, s:b, s:o, s:[s], s:o, s:[], s:[s], s:[ss], s:[sss]}", "issuer", issuer,
         "request_parameter_supported", 0, "request_uri_parameter_supported", 0, "id_token_signing_alg_values_supported",
         jwt_algorithms(), "response_types_supported", "code", "scopes_supported", offered, "claims_supported",
-        "subject_types_supported", "public", "grant_types_supported", "authorization_code",
+        "subject_types_supported", "public", "grant_types_supported", "authorization_code", "client_credentials",
         "token_endpoint_auth_methods_supported", "none", "client_secret_basic", "client_secret_post");
+    json_object_set_new(told, "code_challenge_methods_supported", json_pack("[ss]", "S256", "plain"));
     json_object_set_new(told, "jwks_uri", json_sprintf("%s/.well-known/keys", issuer));
     json_object_set_new(told, "token_endpoint", json_sprintf("%s/token", issuer));
     json_object_set_new(told, "userinfo_endpoint", json_sprintf("%s/userinfo", issuer));

@@ -48,15 +48,34 @@ static int load(struct request *req, struct asked *asked)
     return rc == ERR_NOTFOUND ? OK : rc;
 }
 
-static bool check_client(struct request *req, struct asked *asked)
+static bool check_redirect(struct request *req, struct asked *asked)
 {
     const char *uri = field_str(req, "redirect_uri", "");
-    if (!json_flag(asked->client, "authorization_code", true))
-        return refuse(asked, "invalid_grant", "client not allowed to perform authorization code credential flow");
     if (uri[0] == '\0')
         return refuse(asked, "invalid_request", "redirect_uri parameter is required");
-    if (!oauth_may_return_to(req, json_list_at(asked->client, "redirect_uris"), uri))
-        return refuse(asked, "invalid_redirect_uri", "redirect_uri is not allowed for the client");
+    return oauth_may_return_to(req, json_list_at(asked->client, "redirect_uris"), uri) ||
+           refuse(asked, "invalid_redirect_uri", "redirect_uri is not allowed for the client");
+}
+
+/* Needs no token, because prompt=none must be answered without a login: OpenID Connect Core 1.0, 3.1.2.6. */
+int provider_verify_redirect(struct request *req)
+{
+    struct asked asked = {0};
+    int rc = load(req, &asked);
+    if (rc != OK)
+        return rc;
+    if (asked.error != NULL || !check_redirect(req, &asked))
+        return provider_refuse(req, 400, asked.error, asked.description, NULL);
+    reply_data(req, json_pack("{s:b}", "verified", true));
+    return OK;
+}
+
+static bool check_client(struct request *req, struct asked *asked)
+{
+    if (!json_flag(asked->client, "authorization_code", true))
+        return refuse(asked, "invalid_grant", "client not allowed to perform authorization code credential flow");
+    if (!check_redirect(req, asked))
+        return false;
     if (asked->provider == NULL)
         return refuse(asked, "invalid_request", "provider not found");
     if (!provider_admits(asked->provider, asked->client))

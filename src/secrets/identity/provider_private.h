@@ -80,6 +80,7 @@ int provider_list(struct request *req);
 int provider_discovery(struct request *req);
 int provider_jwks(struct request *req);
 int provider_authorize(struct request *req);
+int provider_verify_redirect(struct request *req);
 int provider_token(struct request *req);
 int provider_userinfo(struct request *req);
 

@@ -5,6 +5,7 @@
  * 6749, 4.4.
  */
 #include <string.h>
+#include <strings.h>
 
 #include "base/encoding.h"
 #include "base/json.h"
@@ -39,19 +40,26 @@ static const char *unescaped(struct request *req, const char *text, size_t len)
     return url_unescape(text, len, true, plain, len + 1, &len) == OK ? plain : "";
 }
 
+/* The credentials of the Authorization header, or NULL if it has another scheme. Case is ignored: RFC 9110, 11.1. */
+static const char *authorization(struct request *req, const char *scheme)
+{
+    json_t *values = req->header_values != NULL ? req->header_values(req, "authorization") : NULL;
+    const char *header = json_string_value(json_array_get(values, 0));
+    size_t len = strlen(scheme);
+    request_own(req, values);
+    return header != NULL && strncasecmp(header, scheme, len) == 0 && header[len] == ' ' ? header + len + 1 : NULL;
+}
+
 /* "Basic " and base64 of id:secret; or the form has them. */
 static void read_secret(struct request *req, struct exchange *exchange)
 {
-    static const char basic[] = "Basic ";
-    json_t *values = req->header_values != NULL ? req->header_values(req, "authorization") : NULL;
-    const char *header = json_string_value(json_array_get(values, 0));
+    const char *basic = authorization(req, "Basic");
     size_t len;
-    request_own(req, values);
     exchange->client_id = field_str(req, "client_id", "");
     exchange->client_secret = field_str(req, "client_secret", "");
-    if (header == NULL || strncmp(header, basic, strlen(basic)) != 0)
+    if (basic == NULL)
         return;
-    const unsigned char *pair = base64_bytes(&req->arena, header + strlen(basic), &len);
+    const unsigned char *pair = base64_bytes(&req->arena, basic, &len);
     const char *colon = pair != NULL ? memchr(pair, ':', len) : NULL;
     if (colon == NULL)
         return;
@@ -298,12 +306,13 @@ static int open_access(struct request *req, json_t **ret_grant)
 {
     json_t *client, *provider;
     const char *key, *name = capture(req, "name");
+    const char *token = req->client_token != NULL ? req->client_token : authorization(req, "Bearer");
     bool is_in;
-    int rc = req->client_token != NULL ? record_load(req, &oidc_providers, name, &provider) : ERR_NOTFOUND;
+    int rc = token != NULL ? record_load(req, &oidc_providers, name, &provider) : ERR_NOTFOUND;
     if (rc == OK)
         rc = provider_carried_key(req, false, &key);
     if (rc == OK)
-        rc = carried_open(req, key, req->client_token, ret_grant);
+        rc = carried_open(req, key, token, ret_grant);
     if (rc == OK && (strcmp(json_str(*ret_grant, "kind", ""), ACCESS) != 0 ||
                      strcmp(json_str(*ret_grant, "provider", ""), name) != 0))
         return ERR_NOTFOUND;

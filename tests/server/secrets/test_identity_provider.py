@@ -165,3 +165,24 @@ def test_a_provider_gives_codes_only_to_the_clients_that_it_allows(root: Client,
 def test_a_login_older_than_max_age_gets_no_code(ann: Client, application: dict[str, str]) -> None:
     wait_for("the login is too old", lambda: authorize(ann, application, "default", max_age=1).get("error") == "max_age_violation", every=0.3)
     assert "code" in authorize(ann, application, "default", max_age=3600)
+
+
+def test_verify_redirect_needs_no_token_and_accepts_only_the_clients_addresses(server: Node, application: dict[str, str]) -> None:
+    def error_of(client_id: str, uri: str) -> str | None:
+        return server.client().read("identity/oidc/provider/default/verify-redirect", client_id=client_id, redirect_uri=uri).ok(200, 400).json.get("error")
+    own = application["client_id"]
+    assert error_of(own, BACK) is None
+    assert {error_of(own, uri) for uri in (f"{BACK}/", f"{BACK}?a", BACK.replace("localhost", "localhost.test"))} == {"invalid_redirect_uri"}
+    assert (error_of(own, ""), error_of("other", BACK), error_of("", BACK)) == ("invalid_request", "invalid_client_id", "invalid_client_id")
+
+
+def test_userinfo_takes_the_scheme_in_any_case(server: Node, ann: Client, application: dict[str, str]) -> None:
+    token = exchange(server, application, code_for(ann, application)).json()["access_token"]
+    headers = {f"bearer {token}": 200, f"BEARER {token}": 200, f"bearer{token}": 401, "bearer": 401, f"basic {token}": 401}
+    for header, status in headers.items():
+        server.client().request("GET", "identity/oidc/provider/default/userinfo", headers={"Authorization": header}).ok(status)
+
+
+def test_discovery_names_pkce_and_both_grants(server: Node) -> None:
+    known = server.client().read("identity/oidc/provider/default/.well-known/openid-configuration").ok(200).json
+    assert (known["code_challenge_methods_supported"], known["grant_types_supported"]) == (["S256", "plain"], ["authorization_code", "client_credentials"])
