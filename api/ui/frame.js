@@ -113,6 +113,7 @@ function section([title, all], here) {
 export function frame() {
   const here = current();
   const element = h("header", {className: "frame"},
+    h("button", {type: "button", className: "skip", onclick: () => document.getElementById("page").focus()}, "Skip the menu"),
     h("a", {className: "brand", href: "#/"}, image, "Coffer"),
     h("button", {type: "button", className: "open", ariaExpanded: "false", onclick() {
       this.ariaExpanded = String(element.classList.toggle("opened"));

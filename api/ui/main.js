@@ -24,9 +24,17 @@ async function chosenPage() {
   return page(path.split("/").map(decodeURIComponent).join("/"), Object.fromEntries(new URLSearchParams(query)));
 }
 
-/** Where Vault's own pages have it: "/ui/vault/secrets/secret/show/app/db". Links to them lead here. */
+/** Vault's addresses of secrets and folders, after "/ui/vault/secrets/". Each pattern captures the mount and the path. */
+const VAULT_LINKS = [
+  /^([^/]+)\/kv\/list(?:\/(.*))?$/, // secret/kv/list/shop/
+  /^([^/]+)\/kv\/([^/]+)(?:\/(?:details|metadata|paths)(?:\/.*)?)?$/, // secret/kv/shop%2Fweb/details
+  /^(.+?)\/(?:show|list|edit)(?:\/(.*))?$/, // secret/show/shop/web
+];
+
+/** Redirects a link to Vault's UI to the same secret here. */
 function fromElsewhere() {
-  const [, mount, path] = /^\/ui\/vault\/secrets\/(.+?)\/(?:show|list|edit)(?:\/(.*))?$/.exec(location.pathname) ?? [];
+  const rest = /^\/ui\/vault\/secrets\/(.+)$/.exec(location.pathname)?.[1] ?? "";
+  const [, mount, path] = VAULT_LINKS.map(pattern => pattern.exec(rest)).find(Boolean) ?? [];
   if (mount) history.replaceState(null, "", `${homeOf(namespace())}#/kv/${mount}/${path ?? ""}`);
 }
 
@@ -54,11 +62,12 @@ async function page() {
   isSecondary = false;
   const isBack = BEFORE.exec(location.pathname)?.[1].endsWith("callback");
   if (isBack) await (await import("./pages/login.js")).returned();
-  if (!session.token) return needsNobody() ? chosenPage() : loginOrEntry();
+  const authorizes = BEFORE.test(location.pathname);
+  if (!session.token && !authorizes) return needsNobody() ? chosenPage() : loginOrEntry();
   fromElsewhere();
-  const made = BEFORE.test(location.pathname) ? import("./pages/authorize.js").then(({authorizePage}) => authorizePage()) : chosenPage();
   try {
-    return (await Promise.all([made, import("./frame.js").then(({renewed}) => renewed(), missing)]))[0];
+    if (authorizes) return await (await import("./pages/authorize.js").catch(missing)).authorizePage(loginOrEntry);
+    return (await Promise.all([chosenPage(), import("./frame.js").then(({renewed}) => renewed(), missing)]))[0];
   } catch (error) {
     const entry = IS_SHUT.includes(error.status) && await entryPage();
     if (entry) return entry;

@@ -88,8 +88,8 @@ def build_external_secrets() -> list[str]:
 
 
 PROGRAMS = {"vault-go": _build_go, "openbao-go": _build_go, "node-vault": _build_node}
-# A server that Coffer is a client of, the checker of the web UI, and the checker of certificates.
-HELPERS = {"oidc-provider": _build_node, "axe": _build_node, "go-x509": _build_go}
+# An identity provider and a client of Coffer's own, the checker of the web UI, and the checker of certificates.
+HELPERS = {"oidc-provider": _build_node, "relying-party": _build_node, "axe": _build_node, "go-x509": _build_go}
 
 
 def build(name):

@@ -18,7 +18,7 @@ export function value(of) {
 
 /** Renders an object as a table of names and values. */
 export const values = object => table(["Name", "Value", ""], Object.entries(object).map(([name, of]) =>
-  [name, value(of), of !== null && of !== "" && h("div", {className: "actions"}, copier(() => textOf(of)))]));
+  [name, value(of), of !== null && of !== "" && h("div", {className: "actions"}, copier(() => textOf(of), "Copy", name))]));
 
 export const REVOKING = "Applications that use them lose access. If some cannot be ended, such as AWS sessions, you are told how long they last.";
 

@@ -58,14 +58,14 @@ class Inputs {
       ?? this.shown().filter(one => one.input && !one.isGuide && position(one) >= 0).sort((a, b) => isSure(b) - isSure(a) || position(a) - position(b))[0];
   }
   refuse({element, input}, error) {
-    const said = h("div", {className: "said at-field"}, problem(error));
+    const said = h("div", {className: "said at-field"}, problem(error)), help = input?.ariaDescribedByElements;
     element.after(said);
     element.closest("details")?.setAttribute("open", "");
     if (input) Object.assign(input, {ariaInvalid: "true", ariaDescribedByElements: [said]}).focus();
     said.scrollIntoView({block: "nearest"});
     this.clearError = () => {
       said.remove();
-      if (input) Object.assign(input, {ariaInvalid: null, ariaDescribedByElements: null});
+      if (input) Object.assign(input, {ariaInvalid: null, ariaDescribedByElements: help});
     };
     throw new Cancelled();
   }

@@ -7,7 +7,7 @@ import {copier, download, table} from "./parts.js";
 
 function row([name, of], isOpen) {
   const text = textOf(of), key = withBlanksMarked(name);
-  if (isOpen) return {cells: [key, h("code", {className: "value"}, withBlanksMarked(text)), h("div", {className: "actions"}, copier(() => text))]};
+  if (isOpen) return {cells: [key, h("code", {className: "value"}, withBlanksMarked(text)), h("div", {className: "actions"}, copier(() => text, "Copy", name))]};
   const dots = h("span", {className: "dots"}, "••••••••");
   const shown = h("code", {className: "value"}, dots);
   const show = h("button", {type: "button", className: "quiet", ariaLabel: `Show ${name}`, onclick() {
@@ -16,7 +16,7 @@ function row([name, of], isOpen) {
     this.textContent = isShown ? "Show" : "Hide";
     this.ariaLabel = `${this.textContent} ${name}`;
   }}, "Show");
-  return {show, cells: [key, shown, h("div", {className: "actions"}, saver(name, text), show, copier(() => text))]};
+  return {show, cells: [key, shown, h("div", {className: "actions"}, saver(name, text), show, copier(() => text, "Copy", name))]};
 }
 
 /** Offers a download for a multi-line value, which is usually a file. */

@@ -3,7 +3,7 @@
 // value, help, required and when(values). when() decides whether the input is shown and sent.
 import {h} from "./dom.js";
 import {listing, matches, wordsOf} from "./list.js";
-import {choice, field} from "./parts.js";
+import {choice, field, labelParts} from "./parts.js";
 
 function labelled(make, read) {
   return (name, label, {help, required, when, ...properties} = {}) => {
@@ -85,7 +85,7 @@ export function nameFrom(name, label, {names, refused}, options) {
 
 export function check(name, label, {value = false, when, help} = {}) {
   const input = h("input", {type: "checkbox", name, checked: value});
-  return {name, label, input, when, element: h("label", {className: "check"}, input, help ? h("span", null, h("b", null, label), h("small", null, help)) : label), read: () => input.checked};
+  return {name, label, input, when, element: h("label", {className: "check"}, input, help ? h("span", null, labelParts(input, label, help)) : label), read: () => input.checked};
 }
 
 const MANY = 20; // longer lists of choices get a filter

@@ -21,3 +21,15 @@ export function parseTyped(text) {
     throw new Error(`This is not valid JSON: ${error.message}`);
   }
 }
+
+const isObject = of => typeof of === "object" && of !== null && !Array.isArray(of) && !JSON.isRawJSON?.(of);
+
+/** Returns the JSON merge patch (RFC 7396) that turns `before` into `after`. Throws if there is none. */
+export function mergePatch(before, after) {
+  if (after === null) throw new Error("You may only patch this secret, and a patch cannot set a value to null.");
+  if (!isObject(after)) return after;
+  const old = new Map(isObject(before) ? Object.entries(before) : []);
+  const removed = [...old.keys()].filter(key => !Object.hasOwn(after, key)).map(key => [key, null]);
+  const changed = Object.entries(after).filter(([key, value]) => !old.has(key) || !isSame(old.get(key), value));
+  return Object.fromEntries([...removed, ...changed.map(([key, value]) => [key, mergePatch(old.get(key), value)])]);
+}

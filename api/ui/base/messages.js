@@ -4,7 +4,7 @@ import {h} from "./dom.js";
 
 export const messages = h("div", {className: "messages", role: "status"});
 
-/** kind: "" or "warn". */
+/** kind: "", "warn" or "bad". */
 export function announce(kind, ...content) {
   const message = h("div", {className: `notice ${kind}`}, h("p", null, content));
   if ([...messages.children].some(other => other.isEqualNode(message))) return;

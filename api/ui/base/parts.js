@@ -126,11 +126,11 @@ export function button(text, work, {kind = "", image, needs, asks, ...properties
 export const action = (text, href, {kind = "", image, needs, ...properties} = {}) =>
   ifAllowed(needs, h("a", {className: `button ${kind}`, href, ...properties}, image && icon(image), text));
 
-/** A button that copies the result of get() to the clipboard, and confirms it. */
-export function copier(get, label = "Copy") {
+/** A button that copies the result of get() to the clipboard, and confirms it. what: tells it apart from the page's others. */
+export function copier(get, label = "Copy", what = "") {
   if (!navigator.clipboard) return null;
   const text = h("span", {role: "status"}, label);
-  return h("button", {type: "button", className: "quiet", async onclick() {
+  return h("button", {type: "button", className: "quiet", ariaLabel: `${label} ${what}`.trim(), async onclick() {
     await navigator.clipboard.writeText(get());
     text.textContent = "Copied";
     setTimeout(() => (text.textContent = label), 2000);
@@ -166,8 +166,18 @@ export async function asked(question, properties, {title, about, verb = "Continu
   return await isConfirmed(title ?? question, content, h("button", {className: kind, value: "yes"}, verb)) ? given.value : null;
 }
 
+/** Returns the elements for an input's label and help. A screen reader gets the help as the description, not as part of the name. */
+export function labelParts(input, label, help) {
+  const name = h("b", null, label), description = help && h("small", null, help);
+  if (description && input.labels && !input.ariaLabel) Object.assign(input, {ariaLabelledByElements: [name], ariaDescribedByElements: [description]});
+  return [name, description];
+}
+
 /** A labelled input: field("Name", h("input"), "what for"). */
-export const field = (label, input, help) => h("label", null, h("b", null, label), input, help && h("small", null, help));
+export function field(label, input, help) {
+  const [name, description] = labelParts(input, label, help);
+  return h("label", null, name, input, description);
+}
 
 /** A drop-down. options: [[value, text]] or [text]. */
 export const choice = (options, chosen, properties) => h("select", properties, options.map(one => {

@@ -36,6 +36,12 @@ export const session = {
     forget();
   },
 
+  /** Forgets the token in this tab only, and accepts no other tab's login in its place. */
+  leave() {
+    awaited = null;
+    forget();
+  },
+
   /** Asks the other tabs for their login. */
   join() {
     if (this.token || sessionStorage.getItem(LOGGED_OUT)) return;

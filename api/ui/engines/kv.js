@@ -8,19 +8,19 @@ import {action, badge, button, download, empty, head, notice, panel, problem, ta
 import {may} from "../base/rights.js";
 import {comparePage} from "./kv/compare.js";
 import {formatDotenv} from "./kv/dotenv.js";
-import {editPage, newPage} from "./kv/edit.js";
+import {editPage, newPage, replacePage} from "./kv/edit.js";
 import {folderPage, moving, trail} from "./kv/folder.js";
 import {handover} from "./kv/handover.js";
 import {movePage} from "./kv/move.js";
 import {storeOf} from "./kv/store.js";
-import {restoration, versionsPage} from "./kv/versions.js";
+import {by, restoration, versionsPage} from "./kv/versions.js";
 
 function deletedView(store, path, secret) {
   const one = secret.versions.find(({version}) => version === secret.version);
   if (!one && secret.current !== 0 && secret.version > 0) return empty(`There is no version ${secret.version} of this secret.`);
   if (!one) return empty("There is no secret here.", action("Create it", link("kv", store.mount + path, {edit: 1}), {kind: "main", needs: `write ${store.writable(path)}`}));
   if (one.destroyed) return notice("warn", h("p", null, `Version ${one.version} was destroyed. Earlier ones are under Versions.`));
-  return notice("warn", h("p", null, `Version ${one.version} was deleted `, when(one.deletion_time), "."),
+  return notice("warn", h("p", null, `Version ${one.version} was deleted `, when(one.deletion_time), by(one.deleted_by), "."),
     button("Undo the deletion", async () => {
       await store.change("undelete", path, one.version);
       again();
@@ -59,12 +59,14 @@ async function secretHead(store, path, secret) {
   const {trail: above, title} = trail(store.mount, path);
   const isLatest = secret.version === secret.current;
   const edit = action("Edit", link("kv", store.mount + path, {edit: 1, ...(!isLatest && {version: secret.version})}), {kind: "main", image: "edit"});
+  const replace = action("Replace", link("kv", store.mount + path, {edit: 1}), {kind: "main", image: "edit", needs: `write ${store.writable(path)}`});
+  const rights = [`update ${store.writable(path)}`, ...store.hasVersions ? [`patch ${store.writable(path)}`] : []];
   const readers = action("Who can read it", link("policies", "", {view: "access", path: store.writable(path)}), {needs: "sudo sys/policies/who-can"});
   return head(title, {
     trail: above,
-    actions: secret.data && [await may(`update ${store.writable(path)}`) ? edit : badge("you may only read it"), restoration(store, path, secret, secret.version), readers, moving(store, path), deletion(store, path, secret, isLatest)],
+    actions: secret.refused ? replace : secret.data && [await may(rights) ? edit : badge("you may only read it"), restoration(store, path, secret, secret.version), readers, moving(store, path), deletion(store, path, secret, isLatest)],
     about: secret.version > 0 && [`Version ${secret.version}`, !isLatest && secret.current > 0 && ` – the latest is ${secret.current}`,
-      secret.versions.filter(({version}) => version === secret.version).map(one => [", saved ", when(one.created_time)])],
+      secret.versions.filter(({version}) => version === secret.version).map(one => [", saved ", when(one.created_time), by(one.created_by)])],
   });
 }
 
@@ -75,6 +77,7 @@ async function secretPage(store, path, query) {
   const name = store.mount + path;
   const secret = await store.read(path, query.version);
   if (!query.edit && await isFolder(store, path, secret)) return folderPage(store, `${path}/`);
+  if (secret.refused && query.edit && await may(`write ${store.writable(path)}`)) return replacePage(store, path, secret);
   if (secret.refused) return [await secretHead(store, path, {...secret, version: 0}), problem(secret.refused)];
   if (query.edit) return editPage(store, path, secret);
   const top = await secretHead(store, path, secret);

@@ -1,30 +1,76 @@
 // SPDX-License-Identifier: Apache-2.0
-// Logging in to an application with what one is here: the server is its identity provider, and has sent the browser to
-// this page (authorization_endpoint, in docs/using/identity.md). It goes back with a code, or with the reason why there is none.
-import {Refused, read} from "../base/api.js";
+// The authorization endpoint of the OIDC provider (OpenID Connect Core 1.0, 3.1.2). An application sends the browser here, and
+// gets it back with a code or an error.
+import {ask, read, Refused} from "../base/api.js";
 import {h} from "../base/dom.js";
-import {session} from "../base/session.js";
+import {notice} from "../base/parts.js";
+import {homeOf, namespace, session} from "../base/session.js";
 
 const PAGE = /^\/ui\/vault\/(?:.+\/)?identity\/oidc\/provider\/([^/]+)\/authorize$/;
-/** Refusals that come after the server has found the application's address to be its own. */
-const ITS_OWN = ["access_denied", "unauthorized_client", "unsupported_response_type"];
+const LOGIN_FOR = "loginFor"; // in sessionStorage: the query of the request for which this tab has asked for a new login
+const NEW_LOGIN_S = 60; // how long a login that was made for this request counts as new
+const OTHER_TABS_MS = 1000; // how long prompt=none waits for another tab's login
 
-function goBack(address, {code, error, error_description: why, state}) {
+const endpoint = name => `identity/oidc/provider/${PAGE.exec(location.pathname)[1]}/${name}`;
+
+const promptsOf = ({prompt = ""}) => prompt.split(" ").filter(Boolean);
+
+const forcesLogin = request => promptsOf(request).includes("login") || /^0+$/.test(request.max_age);
+
+const hasAskedForLogin = () => sessionStorage.getItem(LOGIN_FOR) === location.search;
+
+function goBack({redirect_uri: address, state}, result) {
   const url = new URL(address);
-  const told = code ? {code, state} : {error, error_description: why, state};
-  for (const [name, value] of Object.entries(told)) if (value) url.searchParams.set(name, value);
+  for (const [name, value] of Object.entries({...result, state})) if (value) url.searchParams.set(name, value);
+  sessionStorage.removeItem(LOGIN_FOR);
   location.assign(url);
   return h("p", null, `Back to ${url.host} …`);
 }
 
-export async function authorizePage() {
-  const asked = Object.fromEntries(new URLSearchParams(location.search));
-  try {
-    return goBack(asked.redirect_uri, await read(`identity/oidc/provider/${PAGE.exec(location.pathname)[1]}/authorize`, asked));
-  } catch (refused) {
-    const answer = refused instanceof Refused ? refused.answer : null;
-    if (ITS_OWN.includes(answer?.error)) return goBack(asked.redirect_uri, answer);
-    if (answer?.error === "max_age_violation") session.logOut();
-    throw answer?.error_description ? new Error(answer.error_description) : refused;
+/** Sends an error to the application, but only to an address that the server knows as that application's. */
+async function refuse(request, error, description) {
+  const query = {client_id: request.client_id ?? "", redirect_uri: request.redirect_uri ?? ""};
+  await ask("GET", endpoint("verify-redirect"), {query, token: null}).catch(refused => {
+    const reason = refused.answer?.error_description ?? refused.message;
+    throw Object.assign(new Error(`You cannot log in to this application: ${reason}. Tell its administrator.`), {link: ["Go to Coffer", homeOf(namespace())]});
+  });
+  return goBack(request, {error, error_description: description});
+}
+
+/** The one step for a missing session, prompt=login and max_age. reason: why an existing login does not count. */
+async function needsLogin(request, loginForm, reason) {
+  if (promptsOf(request).includes("none")) return refuse(request, "login_required", "the user must log in");
+  if (reason) {
+    session.leave();
+    sessionStorage.setItem(LOGIN_FOR, location.search);
   }
+  return [notice("", h("p", null, reason ?? "Log in to continue to the application.")), await loginForm()];
+}
+
+/** The server checks the age of a new login too, because an old token can be typed into the form. */
+function withMaxAge(request) {
+  const isTooStrict = hasAskedForLogin() && Number(request.max_age) < NEW_LOGIN_S && Number(request.max_age) > 0;
+  return forcesLogin(request) || isTooStrict ? {...request, max_age: NEW_LOGIN_S} : request;
+}
+
+async function authorize(request, loginForm) {
+  try {
+    return goBack(request, {code: (await read(endpoint("authorize"), withMaxAge(request))).code});
+  } catch (refused) {
+    if (!(refused instanceof Refused) || ![400, 403].includes(refused.status) || refused.approval) throw refused;
+    if (!session.token) return null; // the session has ended, and the page is already being rendered again
+    const {error = refused.status === 403 ? "access_denied" : "invalid_request", error_description: description = refused.message} = refused.answer ?? {};
+    if (error === "max_age_violation") return needsLogin(request, loginForm, "Your login is too old for this application. Log in again.");
+    return refuse(request, error, description);
+  }
+}
+
+/** loginForm(): resolves to the login page. After a login, this page is rendered again. */
+export async function authorizePage(loginForm) {
+  const request = Object.fromEntries(new URLSearchParams(location.search)), prompts = promptsOf(request);
+  if (prompts.includes("none") && prompts.length > 1) return refuse(request, "invalid_request", "prompt=none cannot be combined with other values");
+  if (forcesLogin(request) && !(session.token && hasAskedForLogin())) return needsLogin(request, loginForm, "This application asks for a new login.");
+  if (session.token) return authorize(request, loginForm);
+  if (prompts.includes("none")) await new Promise(resolve => setTimeout(resolve, OTHER_TABS_MS));
+  return session.token ? null : needsLogin(request, loginForm); // another tab's login has rendered the page again
 }

@@ -5,7 +5,8 @@ import {again, h, link} from "../base/dom.js";
 import {hasDrafts} from "../base/drafts.js";
 import {logo} from "../base/icons.js";
 import {METHODS as KINDS} from "../base/kinds.js";
-import {asked, button, choice, field, notice} from "../base/parts.js";
+import {announce} from "../base/messages.js";
+import {asked, button, Cancelled, choice, field, notice} from "../base/parts.js";
 import {homeOf, namespace, session} from "../base/session.js";
 
 const password = (mount, {username, password}) => [`auth/${mount}/login/${username}`, {password}];
@@ -27,12 +28,28 @@ const INVALID = "This token is not valid. It may be mistyped, expired or revoked
 const BACK = /^\/ui\/vault\/auth\/(.+)\/oidc\/callback$/; // as in Vault, so that roles allow it already
 const BEGUN = "begun"; // the state of a login that has gone to a provider
 const HERE = "here"; // the page that it began on
-const FOR_OPENER = "forOpener"; // this window logs in for a tab that has unsaved changes
+const FOR_OPENER = "forOpener"; // this window logs in for a tab that has unsaved changes, and that expects this ID
 const LAST_METHOD = "loginMethod"; // in localStorage: "type mount"
 
-const opened = namespace(); // what this page was loaded in, and knows things of
+let opened = namespace(); // what this page was loaded in, and knows things of
 
 const anonymous = (path, body) => ask("POST", path, {body, token: null});
+
+/** Plain words for refusals that the API words for programs. */
+const REASONS = [[/MFA credentials not supplied or incorrect/, "the code is wrong"], [/MFA secret .* not present/, "you have no authenticator yet, and an administrator must enrol one"]];
+
+const refusal = ({message}) => `The login was refused: ${REASONS.find(([pattern]) => pattern.test(message))?.[1] ?? message.replace(/^Vault login failed\. |\.$/g, "")}.`;
+
+/** Returns a handler that rewords a refusal. No policy can allow a login, so the page must not suggest one. */
+const refusedLogin = advice => error => {
+  throw error.status === 403 ? new Error(`${refusal(error)} ${advice}`) : error;
+};
+
+async function passcodeOf({name, type}) {
+  const code = await asked(`Passcode of ${name || type}`, {inputMode: "numeric"});
+  if (code === null) throw new Cancelled();
+  return code;
+}
 
 /** A second factor, if one is wanted: passcodes are asked for, others confirm elsewhere. */
 async function confirmed(auth) {
@@ -40,12 +57,21 @@ async function confirmed(auth) {
   if (!wanted) return auth;
   const payload = {};
   for (const {any: [method]} of Object.values(wanted.mfa_constraints))
-    payload[method.id] = method.uses_passcode ? [await asked(`Passcode of ${method.name || method.type}`, {inputMode: "numeric"}) ?? ""] : [];
-  return (await anonymous("sys/mfa/validate", {mfa_request_id: wanted.mfa_request_id, mfa_payload: payload})).auth;
+    payload[method.id] = method.uses_passcode ? [await passcodeOf(method)] : [];
+  return (await anonymous("sys/mfa/validate", {mfa_request_id: wanted.mfa_request_id, mfa_payload: payload}).catch(refusedLogin("Log in again."))).auth;
+}
+
+/** Begins the session. A window that was opened only for the login hands it to its opener, and closes. */
+async function startSession(auth) {
+  session.begin((await confirmed(auth)).client_token);
+  const awaited = sessionStorage.getItem(FOR_OPENER);
+  if (!awaited) return;
+  session.offer(awaited);
+  close();
 }
 
 async function begin(answer) {
-  session.begin((await confirmed(answer.auth)).client_token);
+  await startSession(answer.auth);
   if (namespace() === opened) again();
   else location.reload();
 }
@@ -54,7 +80,7 @@ const moveTo = name => history.replaceState(null, "", homeOf(name) + location.ha
 
 async function providerUrl(mount, role) {
   const redirect = `${location.origin}/ui/vault/auth/${mount}/oidc/callback`;
-  const {data} = await anonymous(`auth/${mount}/oidc/auth_url`, {role, redirect_uri: redirect});
+  const {data} = await anonymous(`auth/${mount}/oidc/auth_url`, {role, redirect_uri: redirect}).catch(refusedLogin("Check the method and its path."));
   if (!data.auth_url) throw new Error(`The server returned no login URL. Does the role allow ${redirect}?`);
   if (data.user_code) throw new Error("This role is for the command line: its callback_mode is device. Choose another role.");
   return data.auth_url;
@@ -72,27 +98,28 @@ async function visitProvider(mount, {role}) {
   target.sessionStorage.setItem(HERE, location.pathname + location.search + location.hash);
   target.sessionStorage.setItem(BEGUN, state);
   if (target !== window) {
-    target.sessionStorage.setItem(FOR_OPENER, "true");
+    target.sessionStorage.setItem(FOR_OPENER, state);
     target.opener = null;
     session.expect(state);
   }
   target.location.assign(url);
 }
 
-/** Whether this page is where a provider has sent somebody back to; then it ends that login. */
-export async function returned() {
-  const mount = BACK.exec(location.pathname)?.[1];
-  if (!mount) return;
-  const query = Object.fromEntries(new URLSearchParams(location.search));
-  const begun = sessionStorage.getItem(BEGUN);
-  history.replaceState(null, "", sessionStorage.getItem(HERE) ?? homeOf(""));
-  if (!begun || begun !== query.state) throw new Error("This login was not started in this browser tab. Start it again.");
+async function finishAtProvider(mount, query) {
+  if (!query.state || query.state !== sessionStorage.getItem(BEGUN)) throw new Error("This login was not started in this browser tab. Start it again.");
   sessionStorage.removeItem(BEGUN);
   const {auth} = await ask("GET", `auth/${decodeURIComponent(mount)}/oidc/callback`, {query, token: null});
-  session.begin((await confirmed(auth)).client_token);
-  if (!sessionStorage.getItem(FOR_OPENER)) return;
-  session.offer(begun);
-  close();
+  await startSession(auth);
+}
+
+/** Ends the login that a provider has sent the browser back with. If it fails, the reason is shown above the login form. */
+export async function returned() {
+  const mount = BACK.exec(location.pathname)[1], query = Object.fromEntries(new URLSearchParams(location.search));
+  history.replaceState(null, "", sessionStorage.getItem(HERE) ?? homeOf(""));
+  opened = namespace();
+  await finishAtProvider(mount, query).catch(error => {
+    if (!(error instanceof Cancelled)) announce("bad", error.status ? refusal(error) : error.message);
+  });
 }
 
 async function enterWithToken(token) {
@@ -105,14 +132,9 @@ async function enterWithToken(token) {
 async function enter(type, mount, given) {
   const method = METHODS[type];
   if (type === "oidc") await visitProvider(mount, given);
-  else if (method.request) await begin(await anonymous(...method.request(mount, given)).catch(refusedLogin));
+  else if (method.request) await begin(await anonymous(...method.request(mount, given)).catch(refusedLogin("Check the method and its path.")));
   else await enterWithToken(given.token.trim());
   localStorage.setItem(LAST_METHOD, `${type} ${mount}`);
-}
-
-/** No policy can allow a login, so the page must not suggest one. */
-function refusedLogin(error) {
-  throw error.status === 403 ? new Error(`The login was refused: ${error.message}. Check the method and its path.`) : error;
 }
 
 /** The method that was used last in this browser, then those that the server tells to strangers, and then all others. */

@@ -1,38 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
 // Settings common to all engines and login methods: the description, the TTLs, and disabling the mount.
-import {mounts, read, remove, write} from "../base/api.js";
+import {mounts, read, remove} from "../base/api.js";
 import {go, h, link} from "../base/dom.js";
-import {editForm} from "../base/form.js";
-import {check, text, timeSpan} from "../base/inputs.js";
 import {ENGINES, METHODS} from "../base/kinds.js";
 import {announce} from "../base/messages.js";
 import {action, button, field, head, panel} from "../base/parts.js";
 import {ifAllowed} from "../base/rights.js";
+import {operationForm} from "./paths/operation.js";
+import {placeOf} from "./paths/place.js";
+import {LEASELESS_TUNING} from "./paths/presets/mounts.js";
 
 const SIDES = {
-  secret: {kinds: ENGINES, api: "sys/mounts/", above: "", list: ["Secrets", link("secrets")], lends: "Credentials",
+  secret: {kinds: ENGINES, api: "sys/mounts/", above: "", list: ["Secrets", link("secrets")], tune: "/mounts/{path}/tune",
     loses: "Everything that is stored there is deleted, and its credentials are revoked. This cannot be undone."},
-  auth: {kinds: METHODS, api: "sys/auth/", above: "auth/", list: ["Login methods", link("logins")], lends: "Logins",
+  auth: {kinds: METHODS, api: "sys/auth/", above: "auth/", list: ["Login methods", link("logins")], tune: "/auth/{path}/tune",
     loses: "Nobody can log in with it any more, and its tokens are revoked. Its users and roles are deleted."},
 };
 const LENDS_NOTHING = ["kv", "transit", "totp"];
 
-async function tuning(api) {
-  const {data} = await read(`${api}/tune`);
-  return {...data, listing_visibility: data.listing_visibility === "unauth"};
-}
-
-/** An empty time means the server's default. */
-const TO_API = {listing_visibility: isShown => (isShown ? "unauth" : "hidden"), default_lease_ttl: time => time || "system", max_lease_ttl: time => time || "system"};
-
-function settings(api, what, type, record, {lends}) {
-  const lives = LENDS_NOTHING.includes(type) ? [] : [["default_lease_ttl", `${lends} expire after`], ["max_lease_ttl", "Maximum, including renewals"]];
-  return editForm({
-    what, record, path: `${api}/tune`, load: () => tuning(api),
-    fields: [text("description", "Description", {value: record.description}), lives.map(([name, label]) => timeSpan(name, label, {value: record[name]})),
-      lends === "Logins" && check("listing_visibility", "Show it on the login page", {value: record.listing_visibility})],
-    save: changes => write(`${api}/tune`, Object.fromEntries(Object.entries(changes).map(([name, value]) => [name, TO_API[name]?.(value) ?? value]))),
-  });
+/** The generated form. For an engine without leases, the TTLs are folded. */
+async function settings(side, path, type, record) {
+  const place = await placeOf("sys/", side.tune, {path});
+  return panel(null, await operationForm("post", {...place, record, ...(LENDS_NOTHING.includes(type) && {preset: LEASELESS_TUNING})}));
 }
 
 /** The user must type the mount's name, so as not to disable the wrong mount. */
@@ -51,12 +40,12 @@ function disabling(api, name, {loses, list}) {
 export default async function mountPage(place) {
   const name = place.startsWith("auth/") ? "auth" : "secret";
   const side = SIDES[name];
-  const path = place.slice(side.above.length), api = side.api + path.replace(/\/$/, "");
-  const [record, all] = await Promise.all([tuning(api), mounts()]);
+  const path = place.slice(side.above.length), bare = path.replace(/\/$/, ""), api = side.api + bare;
+  const [{data: record}, all] = await Promise.all([read(`${api}/tune`), mounts()]);
   const type = all[name][path]?.type;
   return [
     head(`Settings of ${path}`, {trail: [side.list], about: side.kinds[type]?.title ?? type, actions: action("All settings", link("paths", place), {image: "sliders"})}),
-    settings(api, `the settings of ${path}`, type, record, side),
-    ifAllowed(`delete ${api}`, panel(`Disable ${path}`, disabling(api, path.replace(/\/$/, ""), side))),
+    await settings(side, bare, type, record),
+    ifAllowed(`delete ${api}`, panel(`Disable ${path}`, disabling(api, bare, side))),
   ];
 }

@@ -10,7 +10,7 @@ import {placeOf} from "./paths/place.js";
 import {redirectsOf} from "./paths/presets/oidc.js";
 
 const registration = mount => panel("1. Register Coffer at your provider", h("p", null, "As a web application with these redirect URIs. You get a client ID and a client secret."),
-  table(null, Object.entries(redirectsOf(mount)).map(([name, uri]) => [name, h("code", null, uri), h("div", {className: "actions"}, copier(() => uri))])));
+  table(null, Object.entries(redirectsOf(mount)).map(([name, uri]) => [name, h("code", null, uri), h("div", {className: "actions"}, copier(() => uri, "Copy", uri))])));
 
 const roleLink = (mount, query) => link("paths", mount, {at: "/role/{name}", ...query});
 

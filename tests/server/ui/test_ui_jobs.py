@@ -127,7 +127,7 @@ def test_somebody_new_can_log_in_and_one_sees_what_they_may_do_and_through_what(
     visit(inside, "#/people/groups")
     inside.press("New group")
     inside.fill(name="platform")
-    inside.fill_labelled("eve", " ")
+    inside.fill_labelled("eve (userpass/)", " ")
     inside.fill_labelled("writers", " ")
     inside.press("Save")
     inside.press("Delete")

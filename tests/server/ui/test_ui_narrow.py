@@ -63,6 +63,7 @@ def test_the_search_finds_secrets_below_a_folder_that_may_not_be_listed_and_ente
 
 def test_a_folder_that_may_not_be_listed_shows_those_that_the_policy_names(member: Browser) -> None:
     member.press("secret/")
+    member.sees("payments/")
     assert offered(member) >= {"payments/"} and not member.driver.find_elements("css selector", ".notice.bad")
     member.fill(name="payments")
     member.press("Open")

@@ -44,6 +44,7 @@ def test_a_form_keeps_the_other_settings_of_a_plugin_that_replaces_its_records(n
     for path, page, change in ("config", "/config", {"default_role": "r"}), ("role/r", "/role/{name}&name=r", {"token_ttl": 60}):
         before = site.root.read(f"auth/ci/{path}").data
         visit(tab, f"#/paths/auth/ci/?at={page}")
+        assert ("Some plugins drop a stored secret" in tab.text()) == (path == "config")
         tab.fill(**{name: str(value) for name, value in change.items()})
         tab.press("Save")
         tab.sees("Saved.")

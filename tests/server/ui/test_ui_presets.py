@@ -127,7 +127,7 @@ def test_an_aws_role_changes_its_type_once_the_settings_of_the_old_type_are_clea
 
 
 @pytest.mark.usefixtures("fields")
-def test_the_default_user_of_an_ssh_role_stays_as_typed_until_it_is_no_longer_allowed(site: Node, inside: Browser) -> None:
+def test_the_default_user_of_an_ssh_role_changes_only_when_it_is_typed(site: Node, inside: Browser) -> None:
     visit(inside, "#/paths/ssh/?at=/roles/{role}&verb=post")
     inside.fill(role="people", default_user="ops", allowed_users="web, ops")
     inside.press("Create")
@@ -135,8 +135,36 @@ def test_the_default_user_of_an_ssh_role_stays_as_typed_until_it_is_no_longer_al
     visit(inside, "#/paths/ssh/?at=/roles/{role}&role=people")
     inside.fill(allowed_users="web, db")
     inside.press("Save")
+    inside.sees("ops is the default user, but would no longer be among the allowed users")
+    assert site.root.read("ssh/roles/people").data["allowed_users"] == "web,ops"
+    inside.fill(default_user="db")
+    inside.press("Save")
     inside.sees("Saved.")
-    assert site.root.read("ssh/roles/people").data["default_user"] == "web"
+    assert site.root.read("ssh/roles/people").data["default_user"] == "db"
+
+
+@pytest.mark.usefixtures("fields")
+@pytest.mark.parametrize("page", ["mount/pki/", "paths/sys/?at=/mounts/{path}/tune&path=pki"])
+def test_an_emptied_ttl_of_a_mount_becomes_the_servers_default(site: Node, inside: Browser, page: str) -> None:
+    site.root.write("sys/mounts/pki/tune", default_lease_ttl="1h").ok()
+    visit(inside, f"#/{page}")
+    inside.fill(default_lease_ttl=" ")
+    inside.press("Save")
+    inside.sees("Saved.")
+    assert site.root.read("sys/mounts/pki/tune").data["default_lease_ttl"] == 32 * 86400
+
+
+def test_the_issuer_of_a_provider_is_shown_as_it_can_be_written(site: Node, inside: Browser) -> None:
+    site.root.write("identity/oidc/provider/own", issuer="https://a.test:8200").ok()
+    visit(inside, "#/paths/identity/?at=/oidc/provider/{name}&name=own")
+    assert inside.driver.find_element("name", "issuer").get_attribute("value") == "https://a.test:8200"
+
+
+@pytest.mark.usefixtures("fields")
+def test_help_does_not_repeat_the_label_and_is_not_part_of_a_fields_name(inside: Browser) -> None:
+    visit(inside, "#/paths/pki/?at=/roles/{name}&verb=post")
+    assert "Allow their subdomains\nallow_subdomains" in inside.text()
+    assert [inside.driver.find_element("name", name).accessible_name for name in ("allow_subdomains", "ttl")] == ["Allow their subdomains", "Valid for"]
 
 
 @pytest.mark.usefixtures("fields")

@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """Finding, showing, writing, comparing and deleting secrets in the web UI, in a real browser."""
+import json
+
 import pytest
 
 from lib.administrator import admin_token
 from lib.browser import Browser
 from lib.bulk import write_all
 from lib.node import Node
-from lib.pages import visit
+from lib.pages import log_in, rules, token_with, visit
 from lib.process import wait_for
 
 pytestmark = pytest.mark.coffer_only
@@ -28,13 +30,14 @@ def test_a_secret_is_changed_and_its_version_before_is_still_there(site, inside)
     inside.sees("old")
 
 
-def test_who_may_write_a_secret_but_not_read_it_is_told_so_and_cannot_overwrite_it_unseen(site, tab, enters):
+def test_who_may_write_a_secret_but_not_read_it_is_warned_before_overwriting_it(site, tab, enters):
     site.root.write("secret/data/unseen", data={"a": "1", "b": "2"}).ok()
     enters("writer", 'path "secret/data/*" { capabilities = ["create", "update"] }')
-    for page in ("#/kv/secret/unseen", "#/kv/secret/unseen?edit=1"):
-        visit(tab, page)
-        tab.sees("permission denied")
-        assert not {"Edit", "Save"} & set(tab.text().split("\n")) and "nothing to read" not in tab.text()
+    visit(tab, "#/kv/secret/unseen")
+    tab.sees("permission denied")
+    assert not {"Edit", "Save"} & set(tab.text().split("\n")) and "nothing to read" not in tab.text()
+    visit(tab, "#/kv/secret/unseen?edit=1")
+    tab.sees("You may not read this secret")
 
 
 def test_what_is_in_view_is_what_is_edited_and_deleted(site, inside):
@@ -190,9 +193,54 @@ def test_who_may_not_list_a_folder_is_told_what_to_ask_for_and_opens_a_secret_by
 
 
 def test_a_link_to_a_secret_in_vaults_pages_leads_to_it_here(site, inside):
-    inside.driver.get(f"{site.address}/ui/vault/secrets/secret/show/app/db")
-    inside.press("Show password")
-    inside.sees("s3cret")
+    for link, shows in {"show/app/db": "Copy as JSON", "kv/app%2Fdb/details?version=1": "Copy as JSON", "kv/list/app/": "\ndb"}.items():
+        inside.driver.get(f"{site.address}/ui/vault/secrets/secret/{link}")
+        inside.sees(shows)
+
+
+def test_copy_buttons_have_names(inside: Browser) -> None:
+    visit(inside, "#/kv/secret/app/db")
+    names = [one.accessible_name for one in inside.driver.find_elements("xpath", "//button[starts-with(normalize-space(), 'Copy')]")]
+    assert sorted(names) == ["Copy as JSON", "Copy password", "Copy token", "Copy user"]
+
+
+@pytest.mark.parametrize("sees_metadata", [False, True])
+def test_who_may_write_a_secret_but_not_read_it_replaces_it(site: Node, tab: Browser, unique: str, sees_metadata: bool) -> None:
+    site.root.write(f"secret/data/{unique}", data={"old": "1"}).ok()
+    site.root.write(f"secret/metadata/{unique}", cas_required=sees_metadata).ok()
+    policy = rules({f"secret/data/{unique}": "create update", f"secret/metadata/{unique}": "read" if sees_metadata else "deny"})
+    log_in(site, tab, token_with(site, unique, policy), f"#/kv/secret/{unique}")
+    tab.press("Replace")
+    tab.sees("The new version has only the fields that you enter here")
+    tab.press("Save")
+    tab.sees("Enter at least one field")
+    tab.fill_labelled("Key", "new")
+    tab.fill_labelled("Value", "2")
+    tab.press("Save")
+    tab.sees("was saved")
+    assert site.root.read(f"secret/data/{unique}").data["data"] == {"new": "2"}
+
+
+def test_who_may_read_and_patch_a_secret_edits_it(site: Node, tab: Browser, unique: str) -> None:
+    site.root.write(f"secret/data/{unique}", data={"gone": "1", "same": None, "tree": {"gone": 1, "list": [1]}}).ok()
+    wanted = {"same": None, "tree": {"list": [None], "big": 2**70}, "new": {}}
+    log_in(site, tab, token_with(site, unique, rules({f"secret/data/{unique}": "read patch"})), f"#/kv/secret/{unique}")
+    tab.press("Edit")
+    tab.sees("Show all values")
+    tab.driver.execute_script("document.querySelector('textarea').value = arguments[0]", json.dumps(wanted))
+    tab.press("Save")
+    tab.sees("Version 2")
+    assert site.root.read(f"secret/data/{unique}").data["data"] == wanted
+
+
+def test_the_history_says_who_saved_and_deleted_each_version(site: Node, inside: Browser, unique: str) -> None:
+    site.root.write(f"sys/policies/acl/{unique}", policy=rules({f"secret/data/{unique}": "create delete"})).ok()
+    ann, bob = (site.client(site.root.write("auth/token/create", policies=[unique], display_name=name).auth["client_token"]) for name in ("ann", "bob"))
+    ann.write(f"secret/data/{unique}", data={"a": "1"}).ok()
+    bob.delete(f"secret/data/{unique}").ok()
+    visit(inside, f"#/kv/secret/{unique}?view=versions")
+    inside.sees("deleted by token-bob")
+    assert "by token-ann" in inside.driver.find_element("css selector", "[data-of=Saved]").text
 
 
 def test_a_value_of_a_megabyte_is_shown_and_edited(site, inside):

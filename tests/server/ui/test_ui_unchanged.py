@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """A form changes only what was edited, also where values have several lines and odd characters."""
+import json
 import re
 from collections.abc import Iterator
 from typing import Any
@@ -31,12 +32,53 @@ KINDS = CASES | {
 
 # Maps the function that creates each guided form to the route of its record and its page.
 GUIDED = {
-    "pages/mount:settings": ("sys/mounts/{path}/tune", "mount/{path}/"),
     "pages/people/application:editPage": ("auth/approle/role/{role_name}", "people/application/approle/{role_name}"),
-    "pages/people/groups:groupPage": ("identity/group/id/{id}", "people/group/{id}"),
     "pages/people/person:policiesPanel": ("auth/userpass/users/{username}", "people/user/userpass/{username}"),
     "pages/policies:editPage": ("sys/policies/acl/{name}", "policies/{name}"),
 }
+# Pages that show the generated form of a route.
+EMBEDDING = [("sys/mounts/{path}/tune", "mount/{path}/"), ("sys/auth/{path}/tune", "mount/auth/{path}/"), ("identity/group/id/{id}", "people/group/{id}")]
+
+# Changes each input of a page's form in turn, saves, and undoes the change. Writes are recorded and fail, so the record stays.
+CHANGE_EACH = """const done = arguments[0], form = document.querySelector("[data-draft=Save], [data-draft=post]"), save = form.querySelector(".main");
+const send = fetch, found = [], OTHER = {object: '{"other": "1"}', pairs: "other=1"};
+let name;
+window.fetch = async (url, options) => {
+  if (!options?.body || /capabilities-self|sys.policies.(?!acl)/.test(url)) return send(url, options); // these posts only ask
+  found.push({name, path: decodeURIComponent(url.slice("/v1/".length)), body: options.body});
+  throw new Error("not sent");
+};
+function otherText(input) {
+  if (name === "policy") return `${input.value}# other`;
+  if (input.type === "datetime-local") return "2099-01-01T00:00";
+  const help = input.closest("label")?.textContent ?? "";
+  if (/JSON\\./.test(help) && input.rows) return OTHER.object;
+  return help.includes("name=value") ? OTHER.pairs : input.value.replace(/^\\d+/, "") + "7";
+}
+function change(input) {
+  const key = input.type === "checkbox" ? "checked" : input.options ? "selectedIndex" : "value", before = input[key];
+  const set = value => Object.assign(input, {[key]: value}).dispatchEvent(new Event("input", {bubbles: true}));
+  set(key === "checked" ? !before : key === "value" ? otherText(input) : (before + 1) % input.options.length);
+  return () => set(before);
+}
+(async () => {
+  for (const input of form.querySelectorAll("input, select, textarea")) {
+    name = input.name || input.closest("fieldset")?.name || (input.ariaLabel === "Policy" && "policy");
+    if (!name || input.type === "file" || input.closest("[hidden]")) continue;
+    const undo = change(input);
+    save.click();
+    while (save.disabled) {
+      document.querySelector("dialog[open] [value=yes]")?.click();
+      await new Promise(resolve => setTimeout(resolve, 2));
+    }
+    undo();
+  }
+})().then(() => found, String).then(result => {
+  window.fetch = send;
+  done(result);
+});"""
+INPUT_OF = {"who": "bound_claims", "policies": "token_policies"}  # inputs that may stand for a field of another name
+IN_CI = ("ssh/roles/{role}", "identity/group/id/{id}", "sys/auth/{path}/tune")
 
 
 @pytest.fixture(scope="module")
@@ -65,7 +107,7 @@ def pages_of(route: str, path: str) -> list[str]:
     """Returns the page of the generated form, and the page of the guided form if there is one."""
     (_, at), (mount, rest) = (re.fullmatch(r"((?:auth/)?[^/]+)(/.*)", one).groups() for one in (route, path))
     names = re.fullmatch(re.sub(r"\{(\w+)\}", r"(?P<\1>.+)", at), rest).groupdict()
-    return [f"paths/{mount}/?{urlencode({'at': at, **names})}", *(page.format(**names) for of, page in GUIDED.values() if of == route)]
+    return [f"paths/{mount}/?{urlencode({'at': at, **names})}", *(page.format(**names) for of, page in [*GUIDED.values(), *EMBEDDING] if of == route)]
 
 
 @pytest.mark.parametrize("route", KINDS)
@@ -84,6 +126,25 @@ def test_a_record_that_is_saved_unchanged_stays_the_same(world: World, described
         inside.settles()
         assert inside.errors_of_buttons() == [] and stored(world, case.read_at or path) == before
         assert case.read_at or "Nothing has changed." in inside.driver.page_source
+    case.undo()
+
+
+@pytest.mark.parametrize("route", [route if route in IN_CI else pytest.param(route, marks=pytest.mark.exhaustive) for route in KINDS])
+def test_after_changing_one_field_the_request_differs_from_the_record_only_there(world: World, inside: Browser, route: str) -> None:
+    case = KINDS[route](world)
+    path = case.path or re.sub(r"\{\w+\}", "walk", route)
+    world.root.request("POST", path, body=case.create).ok()
+    if route == "ssh/roles/{role}":
+        world.root.write(path, allowed_users="root,deploy", default_user="deploy").ok()
+    before = stored(world, case.read_at or path)
+    inside.driver.set_script_timeout(settings.HANG_S)
+    for page in pages_of(route, path):
+        visit(inside, f"#/{page}")
+        writes = inside.driver.execute_async_script(CHANGE_EACH)
+        assert isinstance(writes, list) and writes, page
+        for write in writes:
+            differing = {name for name, value in json.loads(write["body"]).items() if name != "cas" and value != before.get(name)}
+            assert write["path"] == path and differing in (set(), {write["name"]}, {INPUT_OF.get(write["name"])}), (page, write)
     case.undo()
 
 

@@ -87,7 +87,7 @@ ENGINES = {
         steps=[press("Enable an engine"), press("Key/value"), fill(path="$name"), press("Enable")], says="The engine $name/ was enabled.",
         record=get("sys/mounts/$name"), becomes={"options": {"version": "2"}}, colleague=[put("sys/mounts/$name", type="totp")], warns="already in use", cleanup=[delete("sys/mounts/$name")]),
     "change an engine's settings": change(
-        "sys/mounts/$name/tune", {"description": "theirs"}, {"max_lease_ttl": 7200}, {"description": "mine", "default_lease_ttl": 5400}, made_in="pages/mount:settings",
+        "sys/mounts/$name/tune", {"description": "theirs"}, {"max_lease_ttl": 7200}, {"description": "mine", "default_lease_ttl": 5400}, made_in=EDIT_FORM,
         given=[put("sys/mounts/$name", type="ssh", description="old")], rights={"sys/mounts/$name/tune": "read update", "$name/roles": "list"}, page="secrets",
         steps=[press("Settings of $name/"), fill(description="mine", default_lease_ttl="90m"), press("Save")], cleanup=[delete("sys/mounts/$name")]),
     "disable an engine": Job(
@@ -244,10 +244,10 @@ ACCESS = {
         page="people/entity/$id", steps=[press("Tokens and credentials"), press("Revoke all that they hold"), confirm("Revoke", "Lock out $name and revoke 0")],
         says="Revoked 0 credentials", record=get(ENTITY), becomes={"disabled": True}, colleague=[delete(ENTITY)], warns="The entity was deleted"),
     "create a group": creation(
-        "identity/group/name/$name", {"policies": ["theirs"]}, rights={"identity/group": "update"}, made_in="pages/people/groups:newPage", page="people/group/",
+        "identity/group/name/$name", {"policies": ["theirs"]}, rights={"identity/group": "update"}, made_in=NEW_FORM, page="people/group/",
         steps=[fill(name="$name"), press("Save")], becomes={"name": "$name"}),
     "edit a group": change(
-        GROUP, {"name": "$name-theirs"}, {"policies": ["audit"]}, {"name": "$name-mine"}, made_in="pages/people/groups:groupPage", given=A_GROUP, page="people/group/$id",
+        GROUP, {"name": "$name-theirs"}, {"policies": ["audit"]}, {"name": "$name-mine"}, made_in=EDIT_FORM, given=A_GROUP, page="people/group/$id",
         steps=[fill(name="$name-mine"), press("Save")]),
     "delete a group": deletion(GROUP, "the group $name", {"policies": ["theirs"]}, made_in="pages/people/groups:groupPage", given=A_GROUP, page="people/group/$id"),
     "create an application": creation(
@@ -366,6 +366,7 @@ JOBS = SECRETS | ENGINES | ACCESS | SERVER
 
 # Jobs that end the session or need their own servers, each with the test that runs it in all three ways.
 DONE_ELSEWHERE = {
+    "engines/kv/edit:replacePage": "test_who_may_write_a_secret_but_not_read_it_replaces_it",
     "pages/approvals/actions:approving": "test_two_colleagues_approve_an_aws_key_that_is_created_once_although_the_leader_dies",
     "pages/approvals/actions:cancelling": "test_a_cancelled_deletion_never_runs",
     "pages/approvals/actions:collecting": "test_a_secret_is_shown_only_after_asking_approval_and_collecting",

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 // Forms to create a secret or edit the displayed one. A secret is always written whole.
 import {changedFields} from "../../base/difference.js";
-import {go, link} from "../../base/dom.js";
-import {createForm, editForm} from "../../base/form.js";
+import {go, h, link} from "../../base/dom.js";
+import {createForm, editForm, form} from "../../base/form.js";
 import {text} from "../../base/inputs.js";
 import {isSame} from "../../base/json.js";
 import {announce} from "../../base/messages.js";
-import {head} from "../../base/parts.js";
+import {head, notice} from "../../base/parts.js";
+import {may} from "../../base/rights.js";
 import {editor} from "./editor.js";
 import {trail} from "./folder.js";
 
@@ -30,8 +31,11 @@ function clash({what, before, theirs, values}) {
 }
 
 /** An identical version would only push an older one out of the history. */
-const save = (store, path, data, theirs) =>
-  (isSame(data, theirs?.data) ? announce("", "Nothing has changed.") : store.write(path, data, {current: theirs?.current ?? 0}));
+async function save(store, path, data, theirs) {
+  if (isSame(data, theirs?.data)) return announce("", "Nothing has changed.");
+  const onlyPatches = store.hasVersions && theirs?.data && !await may(`update ${store.writable(path)}`);
+  return onlyPatches ? store.patch(path, data, theirs) : store.write(path, data, {current: theirs?.current ?? 0});
+}
 
 export async function editPage(store, path, secret) {
   const {trail: above, title} = trail(store.mount, path), page = link("kv", store.mount + path);
@@ -43,6 +47,22 @@ export async function editPage(store, path, secret) {
     editForm({what: `the secret ${store.mount}${path}`, record, fields: [editor(secret.data ?? {})], cancel: page, clash, savesUnchanged: true, events: eventsOf(store, path),
       load: () => latest(store, path), save: (_, theirs, {data}) => save(store, path, data, theirs), done: () => go(page)}),
   ];
+}
+
+/** For a token that may write the secret but not read it. Check-and-set needs the version, which only the metadata tells. */
+export function replacePage(store, path, {current, hasHistory}) {
+  const {trail: above, title} = trail(store.mount, path), name = store.mount + path, page = link("kv", name);
+  const submit = async ({data}) => {
+    if (Object.keys(data).length === 0) throw new Error("Enter at least one field.");
+    await store.write(path, data, {current: hasHistory ? current : undefined}).catch(error => {
+      throw hasHistory && /check-and-set/.test(error.message) ? new Error(`Somebody else has changed ${name} since you opened it. Nothing was saved: reload the page.`) : error;
+    });
+    announce("", `The secret ${name} was saved.`);
+    go(page);
+  };
+  const loss = store.hasVersions ? "The new version has only the fields that you enter here." : "Saving replaces all its fields, and cannot be undone.";
+  return [head(`Replace ${title}`, {trail: [...above, [title, page]]}),
+    form({name: "Replace", fields: [notice("warn", h("p", null, `You may not read this secret. ${loss}`)), editor({})], cancel: page, submit})];
 }
 
 function pathOf({path}) {

@@ -33,7 +33,11 @@ function row(name, value) {
     warn();
     text.focus(); // the focus unmasks the value
   }}, "Generate");
-  const remove = h("button", {type: "button", className: "quiet", ariaLabel: "Remove this field", onclick: () => element.remove()}, "Remove");
+  const remove = h("button", {type: "button", className: "quiet", ariaLabel: "Remove this field", onclick() {
+    const others = element.nextElementSibling ?? element.previousElementSibling ?? element.parentElement.nextElementSibling;
+    element.remove();
+    others?.querySelector("input, button")?.focus();
+  }}, "Remove");
   const warning = h("small", {className: "blanks", role: "status"});
   const warn = () => (warning.textContent = `${blanksWarning("key", key.value)} ${blanksWarning("value", text.value)}`.trim());
   const element = h("div", {className: "pair", oninput: warn}, key, text, h("div", null, generate, remove), warning);

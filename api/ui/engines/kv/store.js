@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // A common interface to secrets with and without versions.
 import {ask, each, names, orElse, read, remove, Refused, write} from "../../base/api.js";
+import {mergePatch} from "../../base/json.js";
 import {folderListing} from "../../base/list.js";
 
 /** Resolves to {answer}, where `answer` is null if nothing exists. Adds `refused`, the error, if the token lacks permission. */
@@ -63,6 +64,10 @@ class Versioned extends Plain {
   /** Fails if somebody has written since version `current`. */
   write(path, data, {current}) {
     return write(`${this.mount}data/${path}`, {data, options: {cas: current}});
+  }
+  /** The same for a token that may patch the secret, but not update it. */
+  patch(path, data, {current, data: before}) {
+    return ask("PATCH", `${this.mount}data/${path}`, {body: {data: mergePatch(before, data), options: {cas: current}}});
   }
   /** Deletes the displayed version. */
   remove(path, {version, current}) {

@@ -8,6 +8,9 @@ import {badge, button, choice, panel, table, when} from "../../base/parts.js";
 
 const state = one => (one.destroyed ? badge("destroyed", "bad") : one.isDeleted ? badge("deleted", "warn") : null);
 
+/** Names who created or deleted a version. Versions from before this was recorded have nobody. */
+export const by = who => who?.actor && h("span", who.entity_id ? {title: `Entity ${who.entity_id}`} : null, ` by ${who.actor}`);
+
 /** Saves an earlier version's data as a new version, unless somebody has saved one since the page was opened. */
 export function restoration(store, path, {current}, version, kind = "") {
   const name = store.mount + path;
@@ -28,8 +31,8 @@ function row(store, path, secret, one) {
     kind: what === "destroy" ? "quiet danger" : "quiet", ariaLabel: `${text} version ${one.version}`, needs: `update ${store.mount}${what}/${path}`,
     asks: about && [`${text} version ${one.version} of ${name}?`, {about, verb: text}]});
   return [
-    h("a", {href: link("kv", name, {version: one.version})}, `Version ${one.version}`), when(one.created_time),
-    [state(one), one.version === secret.current && badge("latest", "good")],
+    h("a", {href: link("kv", name, {version: one.version})}, `Version ${one.version}`), [when(one.created_time), by(one.created_by)],
+    [state(one), one.isDeleted && [by(one.deleted_by), " "], one.version === secret.current && badge("latest", "good")],
     !one.destroyed && h("div", {className: "actions"}, !one.isDeleted && restoration(store, path, secret, one.version, "quiet"),
       one.isDeleted ? change("Undelete", "undelete") : change("Delete", "delete", "You can undo this."),
       change("Destroy", "destroy", "This cannot be undone.")),

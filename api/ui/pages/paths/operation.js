@@ -5,7 +5,7 @@ import {ask} from "../../base/api.js";
 import {go, h, link} from "../../base/dom.js";
 import {createForm, editForm, form, refuseChanged, saved} from "../../base/form.js";
 import {announce} from "../../base/messages.js";
-import {button, sure} from "../../base/parts.js";
+import {button, notice, sure} from "../../base/parts.js";
 import {homeOf, isRecord, onlyChanges, pathIn, patternOf, recordAt} from "./place.js";
 import {isEmpty, isSecret, schemaInput, schemaInputs} from "./schema.js";
 import {capitalized, labelOf, nounOf, titleOf, verbOf} from "./wording.js";
@@ -41,7 +41,9 @@ function split(values) {
 }
 
 /** Names the record for use in a sentence: "the role web". */
-function whatOf({mount, at, item, names}) {
+function whatOf(place) {
+  const {mount, at, item, names, preset} = place;
+  if (preset.what) return preset.what(place);
   if (item.parameters?.length === 0) return `the configuration ${pathIn(mount, at, names)}`;
   return nounOf(at) ? `the ${nounOf(at)} ${names[item.parameters.at(-1).name]}` : `the record ${pathIn(mount, at, names)}`;
 }
@@ -88,6 +90,12 @@ async function saysMore(answer, place) {
   return Boolean(answer?.data) && Object.keys(answer.data).some(name => !(name in (record ?? {})));
 }
 
+/** Sends a form's values by write(body), as the preset wants it. */
+async function sendValues({preset: {prepare, send}}, values, stored, write) {
+  const body = await prepare?.(values, stored) ?? values;
+  return send ? send(write, body, stored) : write(body);
+}
+
 /** Returns a form that creates a new record. */
 async function creationForm(place) {
   const {mount, at, names, preset} = place, home = homeOf(place)?.[1], named = await nameInputs(place, {initial: preset.name});
@@ -95,9 +103,9 @@ async function creationForm(place) {
   const path = values => pathIn(mount, at, made(values).names), href = values => link("paths", mount, {...made(values).names, at});
   named[0]?.input.setAttribute("data-first", "");
   return createForm({name: "post", verb: preset.verb ?? (nounOf(at) ? "Create" : "Save"), className: "", cancel: home, needs: `write ${patternOf(mount, at, names)}`,
-    fields: [named, await schemaInputs(place, propertiesOf(place, "post"), preset)], what: values => whatOf(made(values)), path, href,
-    send: async values => ask("POST", path(values), {body: await preset.prepare?.(split(values)[1], null, made(values).names) ?? split(values)[1]}),
-    done: async (values, answer) => (await saysMore(answer, made(values)) ? answerView(answer) : go(preset.next?.(made(values)) ?? home ?? href(values)))});
+    fields: [named, await schemaInputs(place, propertiesOf(place, "post"), preset, named)], what: values => whatOf(made(values)), path, href,
+    send: values => sendValues(place, split(values)[1], null, body => ask("POST", path(values), {body})),
+    done: async (values, answer) => (await saysMore(answer, made(values)) ? answerView(answer) : go(preset.next?.(made(values)) ?? home ?? href(values))), ...preset.creation});
 }
 
 /** A plugin does not declare whether a write replaces the whole record, so that is assumed. It may return a placeholder for a secret. */
@@ -126,17 +134,23 @@ async function confirmPartial({isOfPlugin}, error) {
   await sure("Send only your changes?", {about: "You may not send all stored settings again. Some plugins reset those that a write leaves out, so check them afterwards.", verb: "Send"});
 }
 
+/** A plugin's secrets cannot be read, so they are not sent again with its other settings. */
+function secretsWarning(place, verb) {
+  const secrets = Object.entries(propertiesOf(place, verb)).filter(([name, schema]) => schema.type === "string" && isSecret(name, schema) && !schema["x-obsolete"]);
+  return verb === "post" && place.item.post.isOfPlugin && secrets.length > 0 && notice("warn", h("p", null,
+    `Some plugins drop a stored secret that a change leaves out. If you use one of these, enter it again: ${secrets.map(([name]) => labelOf(place.kind, name)).join(", ")}.`));
+}
+
 /** Returns a form that changes the loaded record. */
 async function changeForm(verb, place) {
   const path = pathIn(place.mount, place.at, place.names);
-  const save = async (typed, theirs) => {
-    const changes = await place.preset.prepare?.(typed, theirs, place.names) ?? typed;
+  const save = (typed, theirs) => sendValues(place, typed, theirs, async changes => {
     await confirmLoss(place, path, changes, theirs);
     const send = kept => ask(verb.toUpperCase(), path, {body: {...kept, ...changes}});
     return send(verb === "post" && endangered(place, changes, theirs)).catch(error => confirmPartial(place.item[verb], error).then(send));
-  };
+  });
   return editForm({name: verb, className: "", what: whatOf(place), needs: `${verb === "patch" ? "patch" : "write"} ${path}`, record: place.record, load: () => recordAt(place), save, done: () => saved(place.preset.caveat), canRecreate: false, cancel: homeOf(place)?.[1],
-    fields: await schemaInputs(place, propertiesOf(place, verb), place.preset)});
+    fields: [secretsWarning(place, verb), await schemaInputs(place, propertiesOf(place, verb), place.preset)]});
 }
 
 /** Returns a form that asks which record to change. */
@@ -146,7 +160,7 @@ const openingForm = async place => form({name: "open", verb: "Open", className: 
 export function operationForm(verb, place) {
   if (place.record) return changeForm(verb, place);
   if (verb === "post" && onlyChanges(place)) return place.refused ? requestForm(verb, place) : openingForm(place);
-  return verb === "post" && isRecord(place.at, place.item) ? creationForm(place) : requestForm(verb, place);
+  return verb === "post" && (isRecord(place.at, place.item) || place.preset.creation) ? creationForm(place) : requestForm(verb, place);
 }
 
 /** The button that deletes the record that was read. */

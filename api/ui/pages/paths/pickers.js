@@ -5,13 +5,15 @@ import {allEntities, methodsOf, nameOf} from "../people/methods.js";
 
 const policies = async () => (await names("sys/policies/acl")).filter(name => name !== "root");
 
-const groups = async () => Object.entries(await described("identity/group/id")).map(([id, {name}]) => [id, name]);
+const byLabel = ([, a], [, b]) => a.localeCompare(b);
+
+const groups = async () => Object.entries(await described("identity/group/id")).map(([id, {name}]) => [id, name]).sort(byLabel);
 
 async function entities() {
   const {entities: all, refused} = await allEntities();
   if (refused) throw refused;
   const labelOf = entity => (entity.aliases.length > 0 ? `${nameOf(entity)} (${methodsOf(entity)})` : nameOf(entity)); // several entities may share a name
-  return all.map(entity => [entity.id, labelOf(entity)]).sort(([, a], [, b]) => a.localeCompare(b));
+  return all.map(entity => [entity.id, labelOf(entity)]).sort(byLabel);
 }
 
 /** Leaves out token/: tokens are created without a login, so MFA cannot be enforced there. */
@@ -26,7 +28,7 @@ const SOURCES = [
   [/^(auth\/\S+|identity) (token_|allowed_|disallowed_)?policies$|^auth\/github value$/, policies],
   [/^identity (\w+_)?group_ids$/, groups],
   [/^identity (identity_|member_)?entity_ids$/, entities],
-  [/^identity auth_method_accessors$/, loginMethods],
+  [/^identity (auth_method_accessors|alias_mount_accessor)$/, loginMethods],
   [/^identity mfa_method_ids$/, mfaMethods],
   [/^identity assignments$/, () => names("identity/oidc/assignment")],
   [/^database db_name$/, mount => names(`${mount}config`)],

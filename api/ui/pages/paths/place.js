@@ -55,14 +55,14 @@ export const onlyChanges = place => hasRecord(place) && place.item.parameters?.l
 /** Settings that a read returns in a different position or under a different name than a write accepts. */
 const MOVED = {
   database: data => ({...data.connection_details, root_rotation_statements: data.root_credentials_rotate_statements}),
-  identity: data => data.type === "totp" && {method_name: data.name},
+  identity: data => (data.type === "totp" ? {method_name: data.name} : {alias_name: data.alias?.name, alias_mount_accessor: data.alias?.mount_accessor}),
 };
 
-/** Returns the record at a place, keyed by the field names of a write, or null if there is none. */
-export async function recordAt(place) {
-  const data = await dataAt(pathIn(place.mount, isKeyConfig(place) ? "/keys/{name}" : place.at, place.names));
-  return data && {...Object.fromEntries(Object.entries(MOVED[place.kind]?.(data) ?? {}).filter(([, value]) => value !== undefined)), ...data};
-}
+/** Keys the data of a read by the field names of a write. */
+export const recordOf = ({kind}, data) => data && {...Object.fromEntries(Object.entries(MOVED[kind]?.(data) ?? {}).filter(([, value]) => value !== undefined)), ...data};
+
+/** Returns the record at a place, or null if there is none. */
+export const recordAt = async place => recordOf(place, await dataAt(pathIn(place.mount, isKeyConfig(place) ? "/keys/{name}" : place.at, place.names)));
 
 /** The address of a login method's page. path: "approle/" */
 export const methodPage = (type, path) => (type === "approle" ? link("people", "applications") : type === "oidc" ? link("oidc", `auth/${path}`) : link("logins", path));
@@ -71,6 +71,7 @@ export const methodPage = (type, path) => (type === "approle" ? link("people", "
 export function homeOf({mount, kind, at = "", names = {}}) {
   if (kind.startsWith("auth/")) return [mount.slice("auth/".length), methodPage(kind.slice("auth/".length), mount.slice("auth/".length))];
   if (kind === "identity" && at.startsWith("/mfa/")) return ["MFA", link("mfa")];
+  if (kind === "identity" && /^\/group(\/id\/\{id\})?$/.test(at)) return ["Groups", link("people", "groups")];
   if (kind === "sys" && at.includes("/snapshot-auto/")) return ["Snapshots", link("snapshots")];
   if (kind === "kv" && names.path) return [mount + names.path, link("kv", mount + names.path)];
   return PAGES.includes(kind) ? [mount, link(kind, mount)] : undefined;

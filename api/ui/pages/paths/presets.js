@@ -5,9 +5,13 @@
 //   It overrides the field's schema (label, description, required), and may have `initial` (the value in a new record), `options`,
 //   `when`, `concerns` (a pattern of the errors to show at it) and `input(field)`.
 // - A field with `guide`, a function that makes its input, is not sent. It helps to fill in a new record: see connect().
+// - A field with `isExtra` is not in the operation's schema: see send().
+// - omitted(place): the names of fields that the form leaves out.
 // - folded: the same overrides for fields that stay folded.
-// - connect(inputs, place): links the inputs of a new record, given by name.
-// - prepare(changes, stored, names): returns the request's body, or throws.
+// - connect(inputs, place): links the inputs of a new record, given by name. Those of the path are named like "path:name".
+// - prepare(changes, stored): returns the request's body, or throws. It must not add a value that the form does not show.
+// - send(write, body, stored): for a record that takes several requests. write(body) sends the operation's own.
+// - what(place): the record's name in a sentence. creation: options of createForm(), for a path that creates records but cannot be read.
 // - title, about, deletion, caveat: texts for the page's head, the question before deleting, and the message after a change.
 // - name, verb, next(place): a new record's suggested name, its button, and the page after it. actions(place): buttons in the head.
 import {dataAt} from "../../base/api.js";
@@ -17,7 +21,9 @@ import {notice, sure} from "../../base/parts.js";
 import {SCHEDULE} from "../snapshots/schedule.js";
 import {AWS_ACCOUNT, AWS_ROLE} from "./presets/aws.js";
 import {CONNECTION, DATABASE_ROLE} from "./presets/database.js";
-import {JWT_ROLE, PROVIDER, SSO_ROLE} from "./presets/oidc.js";
+import {GROUP, NEW_GROUP} from "./presets/groups.js";
+import {ENGINE_TUNING, METHOD_TUNING} from "./presets/mounts.js";
+import {JWT_ROLE, OWN_PROVIDER, PROVIDER, SSO_ROLE} from "./presets/oidc.js";
 
 const LDAP = {
   fields: {url: {}, starttls: {}, certificate: {}, binddn: {}, bindpass: {}, userdn: {}, userattr: {}, groupdn: {}, token_policies: {},
@@ -57,8 +63,10 @@ const SSH_ROLE = {
   },
   prepare(changes, stored) {
     if (!("allowed_users" in changes)) return changes;
-    const users = usersIn(changes.allowed_users), losesDefault = usersIn(stored?.allowed_users).includes(stored?.default_user) && !users.includes(stored.default_user);
-    return {...(losesDefault && {default_user: firstUser(changes.allowed_users)}), ...changes, allowed_users: users.join()};
+    const users = usersIn(changes.allowed_users), user = changes.default_user ?? stored?.default_user;
+    if (usersIn(stored?.allowed_users).includes(user) && !users.includes(user) && !users.includes("*"))
+      throw new Error(`${user} is the default user, but would no longer be among the allowed users. Change or clear "Default user".`);
+    return {...changes, allowed_users: users.join()};
   },
 };
 
@@ -84,8 +92,14 @@ export const PRESETS = {
   "aws /roles/{name}": AWS_ROLE,
   "database /config/{name}": CONNECTION,
   "database /roles/{name}": DATABASE_ROLE,
+  "identity /group": NEW_GROUP,
+  "identity /group/id/{id}": GROUP,
   "identity /mfa/login-enforcement/{name}": ENFORCEMENT,
+  "identity /oidc/provider/{name}": OWN_PROVIDER,
   "pki /roles/{name}": PKI_ROLE,
   "ssh /roles/{role}": SSH_ROLE,
+  "sys /auth/{path}/tune": METHOD_TUNING,
+  "sys /mounts/auth/{path}/tune": METHOD_TUNING,
+  "sys /mounts/{path}/tune": ENGINE_TUNING,
   "sys /storage/raft/snapshot-auto/config/{name}": SCHEDULE,
 };

@@ -9,6 +9,7 @@ import {labelOf, mainFields} from "./wording.js";
 const SECRET = /(^|_)(password|password_hash|passwd|bindpass|secret|secret_id|token|jwt|otp|pin|pem_bundle|(secret|secret_access|private|unlock|tls|tls_certificate)_key)$/;
 const LONG_ITEMS = /_statements$|pubkeys$|^pem_keys$/; // lists of SQL or PEM
 const NAMES = /(policies(_glob)?|domains|audiences|cidrs|cidr_list|roles|scopes|namespaces|account_names)$/; // lists whose items have no commas, unlike a DN or an OU
+const FILLERS = ["a", "an", "the", "this", "its", "of", "to", "for", "whether"];
 const FEW = 5; // up to this many fields are shown without folding
 
 /** The route tables declare what is secret. The name decides for what they do not describe: responses, and the fields of plugins. */
@@ -57,13 +58,24 @@ function typeOf({name, type, format, stored}) {
   return type in TYPES ? type : "any";
 }
 
-const helpOf = ({name, description}, hint) => [description, hint && ` ${hint}`, " ", h("code", null, name)];
+/** Whether a description has a word that is not in the field's label or name. */
+function addsTo(known, description) {
+  const words = description.toLowerCase().match(/[a-z\d*]+/g) ?? [];
+  return words.some(word => !FILLERS.includes(word) && !known.toLowerCase().includes(word.replace(/(?<=...)(s|ed)$/, "")));
+}
+
+/** The description and the API's name of a field, each only if it adds to the label. */
+function helpOf({name, label = "", description = "", isExtra}, hint) {
+  const isNamed = isExtra || label.toLowerCase() === name.replaceAll("_", " ");
+  const parts = [addsTo(`${label} ${name}`, description) && description, hint, !isNamed && h("code", null, name)].filter(Boolean);
+  return parts.length > 0 ? parts.flatMap(part => [" ", part]).slice(1) : null;
+}
 
 function typedInput(field) {
   const {name, label, stored, required} = field, type = TYPES[typeOf(field)];
   const before = isEmpty(stored) ? "" : type.show(stored), isMasked = field.type === "string" && isSecret(name, field);
   const rows = field["x-vault-displayAttrs"]?.editType === "textarea" || /[\r\n]/.test(before) ? type.rows ?? 4 : type.rows;
-  const hint = isMasked && field.isSaved && before === "" ? "Leave empty to keep the stored one." : type.hint;
+  const hint = isMasked && field.isSaved && !field.isOfPlugin && before === "" ? "Leave empty to keep the stored one." : type.hint;
   const masking = isMasked && (rows ? {className: "secret"} : {type: "password", autocomplete: "new-password"});
   const input = (rows ? textArea : exactText)(name, label, {value: before, required, help: helpOf(field, hint), ...(rows && {rows}), ...masking});
   const read = () => (input.read() === "" ? type.empty : type.read(withLineEnds(input.read(), before)));
@@ -77,7 +89,7 @@ function typedInput(field) {
  */
 function menu(field, options) {
   const value = String(field.stored ?? ""), isListed = options.some(one => [one].flat()[0] === value);
-  const first = isListed ? [] : [[value, value || (field.required ? "Choose …" : "Default")]];
+  const first = isListed ? [] : [[value, value || (field.required || field.isExtra ? "Choose …" : "Default")]];
   return select(field.name, field.label, [...first, ...options], {value, required: field.required, help: helpOf(field)});
 }
 
@@ -97,14 +109,14 @@ function booleanInput(field) {
  */
 function picker(field, all) {
   const {name, label, stored, type} = field;
-  const input = choices(name, label, all, itemsOf(stored), {help: helpOf(type === "array" ? field : {name}), required: field.required});
+  const input = choices(name, label, all, itemsOf(stored), {help: helpOf(type === "array" ? field : {name, label}), required: field.required});
   return type === "array" ? input : {...input, describe: textOf, read: () => input.read().join(",")};
 }
 
 async function inputOf(place, field) {
   if (field.input) return field.input(field);
   const {name, label, type, stored} = field, records = await existing(place, name);
-  if (records) return name.endsWith("_name") ? menu(field, records) : picker(field, records);
+  if (records) return /_(name|accessor)$/.test(name) ? menu(field, records) : picker(field, records);
   if (type === "boolean") return booleanInput(field);
   const values = type !== "array" && (field.options ?? field["x-choices"] ?? field.enum?.map(String)), items = itemsOf(stored);
   if (values) return menu(field, values);
@@ -117,7 +129,7 @@ async function inputOf(place, field) {
  * input are empty, and the field is then not sent.
  */
 export async function schemaInput(place, name, schema, stored) {
-  const field = {label: labelOf(place.kind, name), stored, ...schema, name, isSaved: Boolean(place.record)};
+  const field = {label: labelOf(place.kind, name), stored, ...schema, name, isSaved: Boolean(place.record), isOfPlugin: place.item?.post?.isOfPlugin};
   const {concerns} = field, when = field.isSaved && stored && !isEmpty(stored) ? undefined : field.when; // a stored value is never hidden
   if (field.guide) return {...field.guide(), when, concerns, isGuide: true};
   const input = await inputOf(place, field);
@@ -125,10 +137,15 @@ export async function schemaInput(place, name, schema, stored) {
 }
 
 /** Returns the fields that a form offers. An obsolete field stays if its path has no other. */
-function offered(place, properties, {fields = {}}) {
+function offered(place, properties, {omitted}, overrides) {
   const current = Object.keys(properties).filter(name => !properties[name]["x-obsolete"]);
-  return [...current.length > 0 ? current : Object.keys(properties), ...Object.keys(fields).filter(name => fields[name].guide && !place.record)];
+  const added = Object.keys(overrides).filter(name => overrides[name].isExtra || (overrides[name].guide && !place.record));
+  return [...current.length > 0 ? current : Object.keys(properties), ...added].filter(name => !omitted?.(place).includes(name));
 }
+
+/** Returns what a preset says about each field at this place. */
+const overridesOf = async (place, {folded: rest, fields}) => Object.fromEntries(await Promise.all(Object.entries({...rest, ...fields})
+  .map(async ([name, given]) => [name, typeof given === "function" ? await given(place) : given])));
 
 /** Puts the inputs that are neither main nor required into folds, unless the form is short. */
 function withFolds({kind}, all, order) {
@@ -139,13 +156,14 @@ function withFolds({kind}, all, order) {
   return [...main, ...Object.entries(folds).filter(([, inputs]) => inputs.length > 0).map(([title, inputs]) => folded(`${title} (${inputs.length})`, inputs))];
 }
 
-/** Returns the inputs for an operation's properties, the most important first. See place.js and presets.js. */
-export async function schemaInputs(place, properties, preset = {}) {
+/** Returns the inputs for an operation's properties, the most important first. named: the inputs of the path. See place.js and presets.js. */
+export async function schemaInputs(place, properties, preset = {}, named = []) {
   const order = Object.keys(preset.fields ?? mainFields(place.kind)), rank = name => (order.includes(name) ? order.indexOf(name) : order.length);
-  const all = await Promise.all(offered(place, properties, preset).sort((a, b) => rank(a) - rank(b)).map(async name => {
-    const given = preset.fields?.[name] ?? preset.folded?.[name], {initial, ...overrides} = (typeof given === "function" ? await given(place) : given) ?? {};
+  const given = await overridesOf(place, preset);
+  const all = await Promise.all(offered(place, properties, preset, given).sort((a, b) => rank(a) - rank(b)).map(name => {
+    const {initial, ...overrides} = given[name] ?? {};
     return schemaInput(place, name, {...properties[name], isMain: order.includes(name), ...overrides}, place.record ? place.record[name] : initial);
   }));
-  if (!place.record) await preset.connect?.(Object.fromEntries(all.map(input => [input.name, input])), place);
+  if (!place.record) await preset.connect?.(Object.fromEntries([...named, ...all].map(input => [input.name, input])), place);
   return withFolds(place, all, order);
 }

@@ -3,7 +3,7 @@
 import {h, link} from "../../base/dom.js";
 import {createForm} from "../../base/form.js";
 import {icon} from "../../base/icons.js";
-import {password, policyChoices, select, text} from "../../base/inputs.js";
+import {password, policyChoices, select, text, timeSpan} from "../../base/inputs.js";
 import {filtered, longList} from "../../base/list.js";
 import {action, empty, head, incomplete, problem} from "../../base/parts.js";
 import {aliasName, allEntities, methodsOf, mountsOf, nameOf, namesAt} from "./methods.js";
@@ -39,7 +39,8 @@ export async function newPage() {
     return [top, empty("No login method with user names and passwords is enabled, or your policies give you none.", action("Enable it", link("enable", "auth", {type: "userpass"}), {kind: "main", needs: "write sys/auth/*"}))];
   return [top, createForm({
     fields: [text("username", "User name", {required: true, "data-first": ""}), password("password", "Password", {required: true}),
-      mounts.length > 1 && select("mount", "Login method", mounts, {value: "userpass/"}), await policyChoices("token_policies", null, {suggested: "my-account"})],
+      mounts.length > 1 && select("mount", "Login method", mounts, {value: "userpass/"}), await policyChoices("token_policies", null, {suggested: "my-account"}),
+      timeSpan("token_ttl", "Logins expire after", {value: "1h"}), timeSpan("token_max_ttl", "Maximum, including renewals", {value: "8h"})],
     what: ({username}) => `the user ${username.toLowerCase()}`, path: ({username, mount = mounts[0]}) => `auth/${mount}users/${username.toLowerCase()}`,
     href: ({username, mount = mounts[0]}) => link("people", `user/${mount}${username.toLowerCase()}`), body: ({username, mount, ...rest}) => rest,
   })];

@@ -2,7 +2,7 @@
 // Snapshot schedules: their status, and the preset of their form.
 import {attempt, dataAt, each, names} from "../../base/api.js";
 import {link} from "../../base/dom.js";
-import {text} from "../../base/inputs.js";
+import {suggester, text} from "../../base/inputs.js";
 
 export const CONFIG = "sys/storage/raft/snapshot-auto/config/";
 const GB = 1e9;
@@ -31,12 +31,15 @@ export const SCHEDULE = {
     aws_s3_bucket: {...inS3("Bucket"), required: true}, aws_s3_region: inS3("Region"),
     path_prefix: {initial: "/var/lib/coffer/backups", required: true,
       description: "In the bucket, or on whichever node is active, best on another disk. The packaged service may write below /var/lib/coffer, and /var/backups/coffer if that exists."},
+    file_prefix: {label: "File names begin with"},
     local_max_space: {initial: 10 * GB, input: spaceInput, when: ({storage_type: type}) => type === "local"},
     aws_access_key_id: inS3("Access key ID"), aws_secret_access_key: inS3("Secret access key"),
   },
-  connect({storage_type: type, path_prefix: {input}}) {
+  connect({storage_type: type, path_prefix: {input}, file_prefix: prefix, "path:name": name}) {
     const usual = {local: input.value, "aws-s3": "coffer"};
     type.input.addEventListener("change", () => (input.value = Object.values(usual).includes(input.value) ? usual[type.read()] : input.value));
+    const suggest = suggester(prefix), offer = () => suggest(name.read()); // schedules that share a place must not delete each other's files
+    name.input.addEventListener("input", offer);
+    offer();
   },
-  prepare: (changes, stored, {name}) => (stored ? changes : {file_prefix: name, ...changes}), // schedules that share a place must not delete each other's files
 };

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Presets for single sign-on and JWT logins.
+// Presets for single sign-on, JWT logins and Coffer's own OIDC provider.
 import {h} from "../../../base/dom.js";
 import {lines, select, textArea} from "../../../base/inputs.js";
 import {parseTyped, textOf} from "../../../base/json.js";
@@ -12,6 +12,9 @@ export const PROVIDER = {
     oidc_client_id: {}, oidc_client_secret: {}, default_role: {initial: "staff"},
   },
 };
+
+/** A read returns the whole issuer URL, but a write takes only its origin. */
+export const OWN_PROVIDER = {folded: {issuer: ({record}) => ({stored: record?.issuer.replace(/\/v1\/.*$/, "")})}};
 
 /** Returns how to show bound_claims. A new role starts restricted, so that opening it to everybody is a decision. */
 function restrictionOf(claims, isSaved, usual) {
