@@ -153,6 +153,8 @@ static const struct transition {
     {FROM_ENDED,   ON_GONE,           may_appear_late, LEASE_VERIFYING,   recheck_later},
     {FROM_ENDED,   ON_GONE,           NULL,            LEASE_REMOVED,     remove_record},
     {FROM_ENDED,   ON_DROPPED,        NULL,            LEASE_REMOVED,     remove_record},
+    /* A forced revocation does not wait for a timer's run, which makes the timer active again. */
+    {FROM_ACTIVE,  ON_DROPPED,        NULL,            LEASE_REMOVED,     remove_record},
     /* clang-format on */
 };
 
