@@ -230,11 +230,11 @@ class Coffer(Node):
     def config(self):
         if self.is_steady and not any(key in self.storage_extra for key in ("election_ms", "performance_multiplier")):
             # A busy machine must not cause an election in a test that is about something else.
-            return super().config().replace("node_id =", "election_ms = 1500\n  node_id =")
+            return super().config().replace(" node_id =", " election_ms = 1500\n  node_id =")
         if settings.PATIENCE == 1 or "performance_multiplier" in super().config():
             return super().config()
         # What a sanitizer slows down must not look like a dead leader.
-        return super().config().replace("node_id =", "performance_multiplier = 3\n  node_id =")
+        return super().config().replace(" node_id =", " performance_multiplier = 3\n  node_id =")
 
 
 class Bao(Node):

@@ -8,7 +8,7 @@ import re
 import ssl
 import time
 
-from lib import settings
+from lib import leaks, settings
 
 FOLDER = pathlib.Path(__file__).parent
 
@@ -170,6 +170,8 @@ class Player:
         path = self.fill(step.argument)
         headers = self._headers(step)
         body = self.fill_json(step.body).encode() if step.body else None
+        if body and b'"log_raw"' in body:
+            leaks.allow_file(self.node.folder / "audit.log")
         self.connection.putrequest(step.word, path if path.startswith("/") else "/v1/" + path)
         for name, value in headers.items():
             self.connection.putheader(name, value)

@@ -3,13 +3,12 @@
 import contextlib
 from typing import Any
 
-from switching.test_vault_defaults import Move
-
 from lib.databases import PostgreSQL
 from lib.importing import report_of, run_import, started
 from lib.kubernetes import Cluster
 from lib.moto import Moto
 from lib.vault import Vault
+from lib.vault_defaults import Move
 from lib.write_back import RAW, WriteBack
 
 

@@ -110,6 +110,7 @@ def test_a_server_starts_though_its_certificate_among_the_nodes_has_ended_and_re
     moved.start()
     moved.unseal()
     moved.wait_active()
+    wait_for("the certificate is renewed", lambda: certificate() != before)
     assert certificate().public_key() == before.public_key()
     assert certificate().not_valid_after_utc > before.not_valid_after_utc + datetime.timedelta(days=10 * 365)
 

@@ -8,7 +8,7 @@ from urllib.parse import parse_qsl, urlsplit
 
 import pytest
 from server.core.settings_cases import CASES, World, fields_of
-from server.core.test_settings import Walk
+from server.core.settings_walk import Walk
 
 from lib import import_data, jwt_auth, oidc, slapd
 from lib.client import Client

@@ -149,9 +149,9 @@ def test_what_a_mount_does_by_itself_goes_on_in_the_other_namespace(root: Client
         before = last()
         wait_for("it tidies again", lambda before=before: last() != before, timeout=30)
     root.list(f"sys/leases/lookup/{pki}/config/auto-tidy").refused(404)
-    assert len(team.list(f"sys/leases/lookup/{pki}/config/auto-tidy").ok(200).data["keys"]) == 1
+    assert len(team.list("sys/leases/lookup/pki/config/auto-tidy").ok(200).data["keys"]) == 1
     team.write("pki/config/auto-tidy", enabled=False).ok(200)
-    team.list(f"sys/leases/lookup/{pki}/config/auto-tidy").refused(404)
+    team.list("sys/leases/lookup/pki/config/auto-tidy").refused(404)
 
 
 def test_a_mount_goes_into_a_namespace_with_a_seal_of_its_own_and_back(root: Client, unique: str) -> None:
@@ -163,5 +163,5 @@ def test_a_mount_goes_into_a_namespace_with_a_seal_of_its_own_and_back(root: Cli
         moved(root, move(root, source, target))
         mount = target.rpartition("/")[2]
         assert where.read(f"{mount}/roles/r").ok(200).data["allow_any_name"] is True
-        assert len(where.list(f"sys/leases/lookup/{pki}/config/auto-tidy").ok(200).data["keys"]) == 1
+        assert len(where.list(f"sys/leases/lookup/{mount}/config/auto-tidy").ok(200).data["keys"]) == 1
     root.delete(f"sys/namespaces/{unique}").ok(200)

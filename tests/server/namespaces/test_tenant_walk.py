@@ -15,6 +15,7 @@ import pytest
 from lib.certs import Authority
 from lib.client import Client
 from lib.events import MAY_SUBSCRIBE, Subscriber, last_event_id, subscribe_rule
+from lib.leaks import allow
 from lib.node import Node
 from lib.pod import TOKEN, PodApi
 from lib.tenants import Recorder, account_jwt, administrator
@@ -126,6 +127,7 @@ def test_no_route_gives_a_tenant_anything_of_others_or_changes_anything_outside(
     root = node.root
     tenant, owners = administrator(root, "a"), [root, administrator(root, "b")]
     foreign = [plant(owner) for owner in owners]
+    allow(*(one for ids in foreign for one in ids.values()))  # the walk sends them as secret IDs too
     own_lease = "x." + root.read("sys/namespaces/a").data["id"]
     before, routes, leaks = state_of(owners), routes_of(tenant), []
     for route in routes:

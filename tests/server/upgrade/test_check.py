@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
 """`coffer operator upgrade-check` against the released programs."""
-import json
 import re
 from typing import Any
 
@@ -13,6 +12,7 @@ from lib.moto import Moto
 from lib.node import Node
 from lib.process import wait_for
 from lib.tenants import ONE_SHARE
+from lib.upgrade_check import check, findings, named_by, run
 
 pytestmark = pytest.mark.coffer_only
 
@@ -74,24 +74,6 @@ def fill(client: Client) -> None:
     client.write("sys/auth/domain", type="ldap").ok()
     for path, body, _ in RECORDS:
         client.write(path.replace("?", "%3F"), **body).ok()
-
-
-def run(node: Node, *options: str, token: str | None = None) -> tuple[int, str]:
-    done = node.cli("operator", "upgrade-check", *options, token=token or node.keys.root_token, binary=settings.coffer_bin())
-    return done.returncode, done.stdout or done.stderr
-
-
-def check(node: Node, *options: str, token: str | None = None) -> tuple[int, dict[str, Any]]:
-    code, text = run(node, "-format=json", *options, token=token)
-    return code, json.loads(text)
-
-
-def findings(report: dict[str, Any]) -> set[tuple[str, str]]:
-    return {(rule["id"], place["namespace"] + place["path"]) for rule in report["actions"] + report["notices"] for place in rule["affected"]}
-
-
-def named_by(report: dict[str, Any], rule: str) -> set[str]:
-    return {path for found, path in findings(report) if found == rule}
 
 
 def assert_names_records(report: dict[str, Any], *namespaces: str) -> None:

@@ -6,7 +6,6 @@ from typing import Any
 from urllib.parse import parse_qsl, urlsplit
 
 import pytest
-from server.upgrade.test_check import check, named_by
 
 from lib import jwt_auth
 from lib.client import Answer
@@ -15,6 +14,7 @@ from lib.node import Bao, Node
 from lib.oidc import CLIENT_ID, SECRET, Liar, begin, finish, make_role
 from lib.relay import UpnRelay
 from lib.slapd import BASE, PASSWORD, Slapd, entry
+from lib.upgrade_check import check, named_by
 
 pytestmark = pytest.mark.coffer_only
 

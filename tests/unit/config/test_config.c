@@ -159,7 +159,7 @@ static void json_of_lists(void **state)
     assert_true(config->listeners[0].unauthenticated_metrics_access);
     assert_string_equal(config->listeners[1].address, "127.0.0.1:2");
     config_free(config);
-    assert_refused("c.json", "{\"listener\":{\"tcp\":{}},\n\"listener\":{\"tcp\":{}}}", "c.json: line 2, column");
+    assert_refused("c.json", "{\"storage\":{\"raft\":{}},\n\"storage\":{\"raft\":{}}}", "c.json: line 2: a key appears twice");
     forget_file("c.json");
 }
 
