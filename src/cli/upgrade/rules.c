@@ -4,8 +4,8 @@
 #include "base/buf.h"
 
 static const struct upgrade_rule *const areas[] = {
-    upgrade_namespace_rules, upgrade_access_rules,   upgrade_login_rules, upgrade_database_rules,
-    upgrade_aws_rules,       upgrade_engine_rules,   upgrade_ssh_rules,   upgrade_command_rules,
+    upgrade_namespace_rules, upgrade_access_rules,   upgrade_login_rules,    upgrade_database_rules,
+    upgrade_aws_rules,       upgrade_engine_rules,   upgrade_ssh_rules,      upgrade_command_rules,
     upgrade_server_rules,    upgrade_approval_rules, upgrade_provider_rules,
 };
 
