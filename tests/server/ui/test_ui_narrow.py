@@ -42,6 +42,7 @@ def member(site: Node, tab: Browser, token: str) -> Browser:
 
 def offered(browser: Browser, within: str = "main") -> set[str]:
     """The names of the links and buttons that are shown."""
+    browser.driver.execute_async_script("setTimeout(arguments[0], 50)")  # a link's hashchange event comes after the click
     browser.waits()
     return set(browser.driver.execute_script(
         "return [...document.querySelectorAll(`${arguments[0]} :is(a, button)`)].filter(one => one.checkVisibility()).map(one => one.ariaLabel ?? one.textContent)", within))
@@ -63,7 +64,6 @@ def test_the_search_finds_secrets_below_a_folder_that_may_not_be_listed_and_ente
 
 def test_a_folder_that_may_not_be_listed_shows_those_that_the_policy_names(member: Browser) -> None:
     member.press("secret/")
-    member.sees("payments/")
     assert offered(member) >= {"payments/"} and not member.driver.find_elements("css selector", ".notice.bad")
     member.fill(name="payments")
     member.press("Open")
