@@ -14,7 +14,7 @@ typedef int login_policy_lister(struct request *req, json_t *names);
 
 /*
  * Finds a restricting policy that the entity with this alias has only through the external groups of req->mount. A
- * policy restricts with a denial, a control group, or a rule that narrows one of the user's other policies. A login
+ * policy restricts if a denial, control group or narrower rule in it limits one of the user's other policies. A login
  * that reports no groups would remove it from all of the entity's tokens. ret_policy is its name, owned by the request,
  * or NULL if there is none.
  */

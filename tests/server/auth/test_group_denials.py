@@ -80,10 +80,21 @@ def test_a_role_without_groups_claim_lifts_no_restriction(admin: Client, policy:
 
 
 @pytest.mark.parametrize("policy", ['path "kv/prod" { capabilities = ["read", "update"] }', 'path "kv/*" { capabilities = ["list"] }',
-                                    'path "*" { capabilities = ["list"] }', 'path "kv2/prod" { capabilities = ["list"] }'])
+                                    'path "*" { capabilities = ["list"] }', 'path "kv2/prod" { capabilities = ["list"] }',
+                                    controlled("kv2/prod"), DENY.replace("kv/", "kv2/") + 'path "kv2/*" { capabilities = ["read"] }'])
 def test_a_rule_that_narrows_nothing_refuses_no_login(admin: Client, policy: str) -> None:
     company = Company(admin, policy)
     assert company.bob_reads() and not company.login("plain").ok(200).warnings
+
+
+@pytest.mark.parametrize("way", ["alias", "token role"])
+def test_any_denial_counts_if_the_users_tokens_may_have_other_policies(admin: Client, way: str) -> None:
+    company = Company(admin, DENY.replace("kv/", "kv2/"))
+    if way == "alias":
+        admin.write("identity/entity-alias", name="bob", mount_accessor=company.mount("other"), canonical_id=company.entity).ok()
+    else:
+        admin.write("sys/policies/acl/staff", policy='path "auth/token/create/jobs" { capabilities = ["update"] }').ok()
+    company.login("plain").refused(400, 'restrictions of policy "of-group"')
 
 
 def test_the_denial_of_a_parent_group_is_not_lifted_either(admin: Client) -> None:

@@ -78,7 +78,8 @@ def test_writing_back_a_role_does_not_waive_its_groups(node: Node, provider: Lia
 def test_a_waiver_lifts_no_denial_where_another_role_requires_groups(node: Node, provider: Liar) -> None:
     set_up_oidc(node, provider)
     node.root.write(ROLE, require_groups=False).ok()
-    jwt_auth.make_role(node.root, "auth/oidc", groups_claim="groups", require_groups=True)
+    jwt_auth.make_role(node.root, "auth/oidc", groups_claim="groups", require_groups=True, token_policies="yes")
+    node.root.write("sys/policies/acl/yes", policy='path "kv/a" { capabilities = ["read"] }').ok()
     node.root.write("sys/policies/acl/no", policy='path "kv/*" { capabilities = ["deny"] }').ok()
     group = node.root.write("identity/group", type="external", policies="no").ok(200).data["id"]
     node.root.write("identity/group-alias", name="a", canonical_id=group, mount_accessor=node.root.read("sys/auth/oidc").data["accessor"]).ok()

@@ -11,19 +11,37 @@
 #include "core/records/policy/policy_sample.h"
 
 /* A rule without capabilities denies too, because it wins over wider rules. */
-static bool rule_denies(unsigned capabilities, const struct rule_limits *limits)
+static bool rule_denies(const struct acl_rule *rule)
 {
-    return capabilities == 0 || (capabilities & CAP_DENY) != 0 || limits->factors != NULL;
+    return rule->capabilities == 0 || (rule->capabilities & CAP_DENY) != 0 || rule->limits.factors != NULL;
 }
 
-static bool has_denial(const struct acl *acl)
+/* The length of a rule's text before its first wildcard or template. */
+static size_t fixed_length(const char *path)
 {
-    bool has = false;
-    for (size_t i = 0; i < acl->n_rules; i++)
-        has |= rule_denies(acl->rules[i].capabilities, &acl->rules[i].limits);
-    for (size_t i = 0; i < acl->n_templates; i++)
-        has |= rule_denies(acl->awaiting[i].rule->capabilities, &acl->awaiting[i].rule->limits);
-    return has;
+    return strcspn(path, "+*{");
+}
+
+/* Whether two rules may match the same path. May be true for rules that differ only after a wildcard. */
+static bool may_overlap(const char *a, const char *b)
+{
+    if (fixed_length(a) > fixed_length(b))
+        return may_overlap(b, a);
+    size_t n = fixed_length(a);
+    return strncmp(a, b, n) == 0 && (a[n] != '\0' || fixed_length(b) == n || strcmp(b + n, "/") == 0);
+}
+
+/* A token role can give a child token any policy, so a grant of one counts as a grant of every path. */
+static bool may_grant(struct request *req, const struct acl *other, const char *path)
+{
+    const char *token_roles = request_whole_path(req, "auth/token/create/*");
+    for (size_t i = 0; i < other->n_rules; i++) {
+        const char *granted = sample_of_rule(&req->arena, &other->rules[i].pattern);
+        if ((other->rules[i].capabilities & CAP_DENY) == 0 &&
+            (may_overlap(granted, path) || may_overlap(granted, token_roles)))
+            return true;
+    }
+    return false;
 }
 
 static bool limits_requests(const struct rule_limits *limits)
@@ -46,27 +64,46 @@ static bool rule_narrows(struct request *req, const struct acl_rule *rule, const
            ((grant->capabilities & ~rule->capabilities) != 0 || limits_requests(&rule->limits));
 }
 
-static int acl_narrows(struct request *req, const struct acl *acl, const char *other_name, bool *ret_narrows)
-{
-    struct acl *other;
-    int rc = policy_acl_of(req, other_name, &other);
-    if (rc != OK)
-        return rc;
-    for (size_t i = 0; !*ret_narrows && i < acl->n_rules; i++)
-        *ret_narrows = rule_narrows(req, &acl->rules[i], other);
-    acl_unref(other);
-    return OK;
-}
-
-static int policy_restricts(struct request *req, const char *name, const json_t *others, bool *ret_restricts)
+/* Templates stay as literal text. */
+static int literal_acl_of(struct request *req, const char *name, struct acl **ret_acl)
 {
     struct acl *acl;
     int rc = policy_acl_of(req, name, &acl);
     if (rc != OK)
         return rc;
-    *ret_restricts = has_denial(acl);
+    *ret_acl = acl_filled_literally(&req->arena, acl);
+    acl_unref(acl);
+    return OK;
+}
+
+static int acl_restricts(struct request *req, const struct acl *acl, const char *other_name, bool *ret_restricts)
+{
+    struct acl *other;
+    int rc = literal_acl_of(req, other_name, &other);
+    if (rc != OK)
+        return rc;
+    for (size_t i = 0; !*ret_restricts && i < acl->n_rules; i++) {
+        const struct acl_rule *rule = &acl->rules[i];
+        *ret_restricts = rule_denies(rule) ? may_grant(req, other, sample_of_rule(&req->arena, &rule->pattern))
+                                           : rule_narrows(req, rule, other);
+    }
+    acl_unref(other);
+    return OK;
+}
+
+/* With an alias at another mount, the user's tokens may have policies that are not known here. Any denial counts then.
+ */
+static int policy_restricts(struct request *req, const json_t *entity, const char *name, const json_t *others,
+                            bool *ret_restricts)
+{
+    struct acl *acl;
+    int rc = literal_acl_of(req, name, &acl);
+    if (rc != OK)
+        return rc;
+    for (size_t i = 0; json_array_size(json_list_at(entity, "aliases")) > 1 && i < acl->n_rules; i++)
+        *ret_restricts |= rule_denies(&acl->rules[i]);
     for (size_t i = 0; rc == OK && !*ret_restricts && i < json_array_size(others); i++)
-        rc = acl_narrows(req, acl, json_string_value(json_array_get(others, i)), ret_restricts);
+        rc = acl_restricts(req, acl, json_string_value(json_array_get(others, i)), ret_restricts);
     acl_unref(acl);
     return rc;
 }
@@ -113,7 +150,7 @@ static int find_remaining_policies(struct request *req, const json_t *entity, js
 static int find_other_policies(struct request *req, const json_t *remaining, login_policy_lister *list_policies,
                                json_t **ret_policies)
 {
-    *ret_policies = json_array();
+    *ret_policies = json_pack("[s]", "default");
     request_own(req, *ret_policies);
     json_array_extend(*ret_policies, (json_t *)remaining);
     return list_policies(req, *ret_policies);
@@ -137,7 +174,7 @@ int login_find_group_denial(struct request *req, const char *alias, login_policy
     for (size_t i = 0; rc == OK && !restricts && i < json_array_size(current); i++) {
         const char *name = json_string_value(json_array_get(current, i));
         if (!json_list_has(remaining, name))
-            rc = policy_restricts(req, name, others, &restricts);
+            rc = policy_restricts(req, entity, name, others, &restricts);
         if (restricts)
             *ret_policy = name;
     }
