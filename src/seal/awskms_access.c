@@ -7,10 +7,13 @@
 #include <string.h>
 
 #include "aws/kms.h"
+#include "base/clock.h"
 #include "base/json.h"
 #include "base/log.h"
 
-#define FALLBACKS_MAX 64 /* of stanzas and actions; far more than are configured at a time */
+#define FALLBACKS_MAX 64   /* of stanzas and actions; far more than are configured at a time */
+#define RETRY_FACTOR  20   /* a configured access that hangs is skipped for this many times as long */
+#define SLOW_MS       1000 /* one that fails faster is tried at every call */
 
 static const char *const action_names[] = {[AWSKMS_ENCRYPT] = "Encrypt", [AWSKMS_DECRYPT] = "Decrypt"};
 
@@ -20,6 +23,7 @@ static const char *const action_names[] = {[AWSKMS_ENCRYPT] = "Encrypt", [AWSKMS
 static struct fallback {
     const json_t *settings; /* NULL: this slot is free */
     enum awskms_action action;
+    int64_t retry_at_ms; /* until then the legacy access goes first */
 } fallbacks[FALLBACKS_MAX];
 static size_t n_added;
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
@@ -40,14 +44,24 @@ static bool fell_back(const json_t *settings, enum awskms_action action)
     return is_found;
 }
 
+static bool is_backing_off(const json_t *settings, enum awskms_action action)
+{
+    pthread_mutex_lock(&mutex);
+    const struct fallback *known = find_fallback(settings, action);
+    bool is_early = known != NULL && clock_steady_ms() < known->retry_at_ms;
+    pthread_mutex_unlock(&mutex);
+    return is_early;
+}
+
 /* Records a successful call, and logs any change. `reason` is why the configured access failed, or NULL. */
-static void note_success(const json_t *settings, enum awskms_action action, const char *reason)
+static void note_success(const json_t *settings, enum awskms_action action, const char *reason, int64_t took_ms)
 {
     const char *name = json_str(settings, "name", "awskms");
     pthread_mutex_lock(&mutex);
     struct fallback *known = find_fallback(settings, action);
     if (known == NULL && reason != NULL) {
-        fallbacks[n_added++ % FALLBACKS_MAX] = (struct fallback){settings, action};
+        known = &fallbacks[n_added++ % FALLBACKS_MAX];
+        *known = (struct fallback){settings, action, 0};
         log_warn("seal", "\"%s\" falls back to the default AWS identity and endpoint for kms:%s: %s", name,
                  action_names[action], reason);
     } else if (known != NULL && reason == NULL) {
@@ -55,6 +69,8 @@ static void note_success(const json_t *settings, enum awskms_action action, cons
         log_info("seal", "\"%s\" uses its configured AWS identity and endpoint for kms:%s now", name,
                  action_names[action]);
     }
+    if (reason != NULL && took_ms >= SLOW_MS)
+        known->retry_at_ms = clock_steady_ms() + RETRY_FACTOR * took_ms;
     pthread_mutex_unlock(&mutex);
 }
 
@@ -170,14 +186,17 @@ int awskms_call(const json_t *settings, enum awskms_action action, const json_t 
     arena_init(&arena);
     struct attempt legacy = {.account = legacy_account(&arena, settings)};
     struct attempt configured = {.account = configured_account(&arena, settings, legacy.account)};
-    bool is_legacy_first = action == AWSKMS_ENCRYPT && fell_back(settings, AWSKMS_DECRYPT);
+    bool is_legacy_first =
+        is_backing_off(settings, action) || (action == AWSKMS_ENCRYPT && fell_back(settings, AWSKMS_DECRYPT));
     struct attempt *first = is_legacy_first ? &legacy : &configured, *second = is_legacy_first ? &configured : &legacy;
+    int64_t start_ms = clock_steady_ms();
     int rc = try_call(&arena, first, second, action, body, ret_answer);
+    int64_t took_ms = clock_steady_ms() - start_ms;
     bool has_first_failed = rc != OK;
     if (has_first_failed)
         rc = try_call(&arena, second, first, action, body, ret_answer);
     if (rc == OK && !is_legacy_first)
-        note_success(settings, action, has_first_failed ? err_text(&configured.err) : NULL);
+        note_success(settings, action, has_first_failed ? err_text(&configured.err) : NULL, took_ms);
     if (configured.is_open)
         warn_of_unused_role(settings, &configured.kms.keys);
     arena_close(&arena);

@@ -2,6 +2,7 @@
 """As whom, where and in which region an awskms seal calls KMS, and what it does if that fails."""
 import json
 import pathlib
+import time
 from collections.abc import Iterator
 from typing import Any
 
@@ -14,7 +15,7 @@ from lib.aws_metadata import Metadata
 from lib.ceremony import begin
 from lib.node import Node
 from lib.process import wait_for
-from lib.signed_aws import REGION, KmsAndSts
+from lib.signed_aws import REGION, KmsAndSts, Refused
 
 pytestmark = pytest.mark.coffer_only
 
@@ -183,6 +184,24 @@ def test_a_fallback_does_not_move_the_unseal_key_to_the_key_that_the_alias_names
     nonce = begin(node, secret_shares=1, secret_threshold=1)
     node.api("PUT", "sys/rekey/update", keys.root_token, key=keys.shares[0], nonce=nonce).ok(200)
     assert {call.principal for call in aws.kms_calls()} == {"machine"}
+
+
+def test_a_role_that_fails_slowly_is_not_tried_at_each_call(nodes: Any, aws: KmsAndSts, monkeypatch: pytest.MonkeyPatch) -> None:
+    tries: list[float] = []
+
+    def hang(request: object) -> bytes:
+        tries.append(time.monotonic())
+        time.sleep(2)
+        raise Refused("AccessDenied")
+    node = node_with(nodes, aws, {})
+    node.start()
+    keys = initialise(node)
+    monkeypatch.setattr(aws, "_sts", hang)
+    restart_with(node, aws.stanza(**ROLE))
+    wait_open(node)
+    n_tries, nonce = len(tries), begin(node, secret_shares=1, secret_threshold=1)
+    node.api("PUT", "sys/rekey/update", keys.root_token, key=keys.shares[0], nonce=nonce).ok(200)
+    assert len(tries) == n_tries > 0
 
 
 def test_if_both_identities_fail_the_error_has_both_reasons(nodes: Any, aws: KmsAndSts) -> None:
