@@ -656,9 +656,10 @@ def test_an_administrator_of_a_namespace_below_escapes_only_control_groups_that_
             assert alice.client.within(inner, alice.client.token).write("auth/token/create", policies=[policy]).status == status, (path, policy)
 
 
-def test_a_role_with_globs_or_exclusions_gives_the_policies_that_fit_it(team: Team, office: Office) -> None:
+@pytest.mark.parametrize("capability", ["update", "patch"])
+def test_a_role_with_globs_or_exclusions_gives_the_policies_that_fit_it(team: Team, office: Office, capability: str) -> None:
     for name, text in ("job-a", rule("kv/b", "read")), ("wide", rule("kv/*", "read")), ("server", rule("auth/token/create/jobs", "update")), (
-            "writer", rule("sys/policies/acl/job-*", "update")):
+            "writer", rule("sys/policies/acl/job-*", capability)):
         office.set_policy(name, text)
     alice = office.person("alice", READ_A + rule("auth/token/create-orphan", "update"), token_policies=["alice", "server", "writer"])
     for role, policies, status in [

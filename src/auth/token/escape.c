@@ -45,7 +45,7 @@ static bool may_update(struct request *req, const struct acl *acl, const char *p
 
 static bool may_update_below(struct request *req, const struct acl *acl, const char *prefix)
 {
-    return acl_some_rule_touches(acl, request_whole_path(req, prefix), CAP_CREATE | CAP_UPDATE);
+    return acl_some_rule_touches(acl, request_whole_path(req, prefix), CAP_CREATE | CAP_UPDATE | CAP_PATCH);
 }
 
 static bool has_items(const json_t *role, const char *name)

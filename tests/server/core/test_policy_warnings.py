@@ -132,6 +132,7 @@ def test_a_clean_write_gets_204_and_no_warning(admin: Client, text: str) -> None
     (rule("sys/mounts/*") + rule("sys/auth/*", "deny"), 'second path to the denied "sys/auth/+/tune"'),
     (rule("secret/*", "read") + rule("secret/+/prod/*", "deny"), 'takes precedence over the denial of "secret/+/prod/*"'),
     (rule("identity/group/name/*") + rule("identity/group/name/Admins", "deny"), "never applies"),
+    (rule("sys/namespaces/*") + rule("sys/namespaces/prod/", "deny"), "without the final slash"),
 ])
 def test_other_warnings_keep_the_204_unless_the_client_prefers_a_body(admin: Client, text: str, warning: str) -> None:
     assert warning in write(admin, text).ok(204).headers["X-Coffer-Warning"]

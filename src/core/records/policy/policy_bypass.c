@@ -111,10 +111,23 @@ static void check_rivals(struct linter *linter, const struct acl_rule *rule)
 
 /* ---- All rules ---- */
 
+/* A listing shows these names with a final slash, but requests for them have none. */
+static void check_final_slash(struct linter *linter, const struct acl_rule *rule)
+{
+    static const char *const directories[] = {"sys/namespaces/", "sys/mounts/", "sys/auth/"};
+    const char *path = sample_of_rule(&linter->arena, &rule->pattern);
+    for (size_t i = 0; i < sizeof directories / sizeof directories[0]; i++) {
+        const char *at = strstr(path, directories[i]);
+        if (at != NULL && strcmp(at, directories[i]) != 0 && path[strlen(path) - 1] == '/')
+            linter_warn(linter, "The rule for \"%s\" does not apply to requests without the final slash.", path);
+    }
+}
+
 static void check_controlled(struct linter *linter, const struct acl_rule *rule)
 {
     if (controlled_by(rule) == 0)
         return;
+    check_final_slash(linter, rule);
     check_capabilities(linter, rule);
     check_rivals(linter, rule);
     linter_check_second_paths(linter, rule);
@@ -125,6 +138,7 @@ static void check_denial(struct linter *linter, const struct acl_rule *rule)
 {
     if (rule->capabilities != CAP_DENY)
         return;
+    check_final_slash(linter, rule);
     check_rivals(linter, rule);
     if (!linter->closes_second_path[rule - linter->acl->rules])
         linter_check_second_paths(linter, rule);
