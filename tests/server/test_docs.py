@@ -146,7 +146,8 @@ def test_the_examples_of_a_page_do_what_it_says(page, request, place):
 def test_the_how_tos_work_one_after_the_other_on_one_server(nodes: Any, request: pytest.FixtureRequest, place: pathlib.Path) -> None:
     """In the order of the index, but for Kubernetes, whose control plane is too slow to start twice."""
     pages = [page for page in dict.fromkeys(page for page, _ in links_of(TOP / "docs/README.md"))
-             if page.parent == HOW_TO and page.name not in ("set-up.md", "kubernetes.md") and examples_of(page)]
+             if page.parent == HOW_TO and page.name not in ("set-up.md", "kubernetes.md") and examples_of(page)
+             and page not in NEED_A_DEVICE]
     node, done = new_server(nodes, 443), []
     for page in pages:
         if examples_of(page)[0] not in done:
