@@ -51,7 +51,7 @@ static void warn_of(struct request *req, const json_t *doubts, const char *what_
 
 static void warn_of_open(struct request *req, const json_t *doubts)
 {
-    warn_of(req, doubts, "Coffer keeps looking for up to an hour, and ends those that turn out to be");
+    warn_of(req, doubts, "While the lease exists, at most for an hour, Coffer ends those that turn out to be");
 }
 
 void doubts_give_up(struct request *req, const json_t *doubts)

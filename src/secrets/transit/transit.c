@@ -260,14 +260,16 @@ static const struct route routes[] = {
      "Compute an HMAC with the given hash algorithm.", hmac_fields, NULL},
 
     /* In and out. */
-    {"export/:kind/:name", OP_READ, transit_export, 0, "Export a key.", export_fields, NULL},
+    {"export/:kind/:name", OP_READ, transit_export, 0, "Export a key.", export_fields,
+     .second_path_of = "backup/:name"},
     {"export/:kind/:name/:version", OP_READ, transit_export, 0, "Export one version of a key.", export_fields, NULL},
     {"byok-export/:destination/:source", OP_READ, transit_byok_export, 0, "Export a key, encrypted for another mount.",
      byok_fields, NULL},
     {"byok-export/:destination/:source/:version", OP_READ, transit_byok_export, 0,
      "Export one version of a key, encrypted for another mount.", byok_fields, NULL},
     {"backup/:name", OP_READ, transit_backup, ROUTE_MUTATES,
-     "Back up a key with all its versions, as a string in plaintext.", name_fields, NULL},
+     "Back up a key with all its versions, as a string in plaintext.", name_fields,
+     .second_path_of = "export/:kind/:name"},
     {"restore", OP_UPDATE, transit_restore, 0, "Restore a key from a backup.", restore_fields, NULL},
     {"restore/:name", OP_UPDATE, transit_restore, 0, "Restore a key from a backup under another name.", restore_fields,
      NULL},

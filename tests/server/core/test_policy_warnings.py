@@ -28,10 +28,11 @@ def holder(admin: Client, name: str, policy: str) -> Client:
 
 @pytest.fixture
 def admin(server: Node, unique: str) -> Client:
-    """In a namespace with kv at secret/."""
+    """In a namespace with kv at secret/, and transit."""
     server.root.write(f"sys/namespaces/{unique}").ok()
     client = server.root.within(unique)
     client.write("sys/mounts/secret", type="kv-v2").ok()
+    client.write("sys/mounts/transit", type="transit").ok()
     return client
 
 
@@ -103,6 +104,7 @@ def write(admin: Client, text: str) -> Answer:
     (controlled("sys/leases/renew", "update"), 'The rule for "sys/renew" in the default policy allows'),
     (rule("sys/mounts/*") + controlled("sys/auth/*", ALL), 'allows "sys/mounts/auth/+/tune" without approval'),
     (rule("sys/*") + controlled("sys/leases/revoke-prefix/*", "update sudo"), '"sys/revoke-prefix/*"'),
+    (rule("transit/*") + controlled("transit/export/+/ca", "read"), 'allows "transit/backup/ca" without approval'),
     (rule("identity/*") + controlled("identity/group/*", ALL), 'allows "identity/group" without approval'),
     (rule("identity/group/name/*") + controlled("identity/group/name/Admins", ALL), "never applies"),
 ])
