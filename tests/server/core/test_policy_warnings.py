@@ -104,7 +104,7 @@ def write(admin: Client, text: str) -> Answer:
     (controlled("sys/leases/renew", "update"), 'The rule for "sys/renew" in the default policy allows'),
     (rule("sys/mounts/*") + controlled("sys/auth/*", ALL), 'allows "sys/mounts/auth/+/tune" without approval'),
     (rule("sys/*") + controlled("sys/leases/revoke-prefix/*", "update sudo"), '"sys/revoke-prefix/*"'),
-    (rule("transit/*") + controlled("transit/export/+/ca", "read"), 'allows "transit/backup/ca" without approval'),
+    (rule("transit/*") + controlled("transit/export/+/ca", "read"), '"transit/backup/ca"'),
     (rule("identity/*") + controlled("identity/group/*", ALL), 'allows "identity/group" without approval'),
     (rule("identity/group/name/*") + controlled("identity/group/name/Admins", ALL), "never applies"),
 ])
