@@ -80,8 +80,8 @@ void lease_warn(struct request *req, int64_t until_s, const char *fmt, ...)
         json_object_set_new(sink->collected, text, json_integer(until_s));
     if (!sink->is_preview)
         add_to_ring(sink->id, text, until_s);
-    const char *slash = strrchr(sink->id, '/');
-    if (!sink->is_forecast && slash != NULL)
+    const char *slash = sink->is_forecast ? NULL : strrchr(sink->id, '/');
+    if (slash != NULL)
         log_warn("lease", "revoking a lease of %s: %s",
                  request_whole_path(req, arena_strndup(&req->arena, sink->id, (size_t)(slash - sink->id))),
                  with_time(req, text, until_s));
