@@ -17,6 +17,7 @@ from cryptography.hazmat.primitives.serialization import Encoding, load_pem_priv
 
 from lib import addresses, released
 from lib.acme import ADDRESS, Account, b64, enable_acme, issued
+from lib.authenticator import App
 from lib.client import Answer, Client
 from lib.company import Caller, Identity, Signer
 from lib.dns import NameServer
@@ -136,6 +137,18 @@ def test_the_successors_of_her_certificate_are_refused_once_they_are_revoked_too
     for one in chain[1:]:
         team.admin.write("pki/revoke", serial_number=one.serial).ok(200)
     assert [team.errors(one.identity) for one in chain] == [[REFUSED]] * 3
+
+
+def test_a_login_that_awaits_its_second_factor_ends_with_the_certificates_creator(team: Team) -> None:
+    hers = team.issue("stored").identity
+    entity = team.post(hers).json()["auth"]["entity_id"]
+    method = team.admin.write("identity/mfa/method/totp", issuer="Shop").ok(200).data["method_id"]
+    app = App(team.admin.write("identity/mfa/method/totp/admin-generate", method_id=method, entity_id=entity).ok(200).data["url"])
+    team.admin.write("identity/mfa/login-enforcement/all", mfa_method_ids=[method], identity_entity_ids=[entity]).ok()
+    first, second = (team.post(hers).json()["auth"]["mfa_requirement"]["mfa_request_id"] for _ in range(2))
+    team.admin.write("sys/mfa/validate", mfa_request_id=first, mfa_payload={method: [app.code()]}).ok(200)
+    team.revoke("-created")
+    team.admin.write("sys/mfa/validate", mfa_request_id=second, mfa_payload={method: [app.code(1)]}).refused(400, "invalid request ID")
 
 
 def test_a_revoked_certificate_is_refused_with_another_signature_and_in_a_namespace_below(team: Team) -> None:

@@ -179,6 +179,19 @@ int origin_set_generation(struct request *req, json_t *record)
     return rc;
 }
 
+int origin_count_revocations(struct request *req, const json_t *internal, int64_t *ret_n)
+{
+    const json_t *ids = json_list_at(internal, SECRET_ID_CREATORS);
+    int rc = OK;
+    *ret_n = 0;
+    for (size_t i = 0; rc == OK && i < json_array_size(ids); i++) {
+        json_t *revocation;
+        rc = load_revocation(req, json_string_value(json_array_get(ids, i)), &revocation);
+        *ret_n += json_int(revocation, "held", 0);
+    }
+    return rc;
+}
+
 /* scope: "held" or "created". */
 static bool is_revoked(const json_t *origin, const json_t *revocation, const char *scope)
 {

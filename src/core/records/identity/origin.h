@@ -30,6 +30,8 @@ json_t *origin_of_token(const json_t *record, const char *hash);
 json_t *origin_creator(struct request *req, const char *entity_id);
 /* Sets "secret_id_creators" in the record of a new token: from its login's `internal`, or from its creator. */
 void origin_set_secret_id_creators(const struct request *req, const json_t *internal, json_t *record);
+/* How often the creators of a login's secret ID or certificate have been revoked, in all. */
+int origin_count_revocations(struct request *req, const json_t *internal, int64_t *ret_n) MUST_CHECK;
 /* Sets "generation" in the record of a new token. */
 int origin_set_generation(struct request *req, json_t *record) MUST_CHECK;
 /* Returns ERR_DENIED if a credential with this origin has been revoked. */

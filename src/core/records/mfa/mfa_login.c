@@ -6,12 +6,15 @@
 #include "base/secret.h"
 #include "core/context/core_private.h"
 #include "core/records/identity/holder.h"
+#include "core/records/identity/origin.h"
 #include "core/records/mfa/mfa.h"
 #include "core/records/mount/mount.h"
 #include "core/records/token/token.h"
 
 #define WAITS_S 300
 #define WAITING "waits_for_mfa" /* among a token's `internal`: what it becomes */
+
+#define REVOCATIONS "creator_revocations" /* beside it: origin_count_revocations() when the login began */
 
 /* ---- In one step ---- */
 
@@ -112,7 +115,12 @@ static struct token_order read_order(const struct request *req, const json_t *re
 /* The token that stands for the login until then. */
 static int put_aside(struct request *req, const struct token_order *order, const char *id)
 {
-    json_t *internal = json_pack("{s:o}", WAITING, write_order(order)), *policies = json_array(), *auth;
+    int64_t n_revocations;
+    int rc = origin_count_revocations(req, order->internal, &n_revocations);
+    if (rc != OK)
+        return rc;
+    json_t *internal = json_pack("{s:o, s:I}", WAITING, write_order(order), REVOCATIONS, (json_int_t)n_revocations);
+    json_t *policies = json_array(), *auth;
     const struct token_order waiting = {
         .id = id,
         .path = MFA_WAITING_PATH,
@@ -126,7 +134,7 @@ static int put_aside(struct request *req, const struct token_order *order, const
         .is_exact = true,
         .is_unlisted = true,
     };
-    int rc = token_create(req, &waiting, &auth);
+    rc = token_create(req, &waiting, &auth);
     json_decref(internal);
     json_decref(policies);
     if (rc == OK)
@@ -198,12 +206,24 @@ static int find_waiting(struct request *req, const char *id, struct token **ret_
     return rc;
 }
 
+/* The login's certificate may have been revoked with its creator meanwhile. Only a new login checks that. */
+static int check_creators(struct request *req, const struct token *waiting, const struct token_order *order)
+{
+    int64_t n_revocations;
+    int rc = origin_count_revocations(req, order->internal, &n_revocations);
+    if (rc == OK && n_revocations > json_int(waiting->internal, REVOCATIONS, n_revocations))
+        return fail(req, ERR_INVALID, "invalid request ID");
+    return rc;
+}
+
 int mfa_validate(struct request *req, const char *request_id, const json_t *factors, json_t **ret_auth)
 {
     struct token *waiting;
     struct token_order order;
     json_t *due, *policies;
     int rc = find_waiting(req, request_id, &waiting, &order);
+    if (rc == OK)
+        rc = check_creators(req, waiting, &order);
     if (rc == OK)
         rc = holder_rights(req, order.entity_id, &policies); /* he may have been disabled meanwhile */
     if (rc == OK)
