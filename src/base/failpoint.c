@@ -17,8 +17,8 @@ static void hold(const char *file)
 {
     char path[4096];
     snprintf(path, sizeof path, "%.*s", (int)strcspn(file, ",@"), file);
-    (void)!truncate(path, 1); /* tells the test that the failpoint is reached */
-    while (access(path, F_OK) == 0)
+    /* The size tells the test that the failpoint is reached, also if it has replaced the file between two looks. */
+    while (truncate(path, 1) == 0)
         usleep(10000);
 }
 
