@@ -5,7 +5,7 @@ import {h, link} from "./dom.js";
 import {notice, when} from "./parts.js";
 import {homeOf, namespace} from "./session.js";
 
-const TYPES = {lease: "Lease", token: "Token", certificate: "Certificate", secret_id: "Secret ID"};
+const TYPES = {lease: "Lease", token: "Token", certificate: "Certificate", secret_id: "Secret ID", acme_account: "ACME account", acme_binding: "ACME binding"};
 
 /**
  * Merges all pages of a search; page(cursor) requests one. In the result, `warnings` maps a message to the time until which it

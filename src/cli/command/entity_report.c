@@ -109,16 +109,16 @@ static const struct list_step held_step = {"Held by this entity", "Expires", "ex
 static const struct list_step unconfirmed_step = {"NOT REVOKED YET", "Error", "revoke_error",
                                                   "Fix these errors. The server keeps trying."};
 static const struct list_step outliving_step = {
-    "STILL WORKING without their lease", "Lease expiry", "expire_time",
-    "The warnings say where, and until when. Deny these where they are used."};
+    "STILL WORKING where the warnings say", "Lease expiry", "expire_time",
+    "Their leases are revoked. Where a warning applies, deny them until the time that it names."};
 static const struct list_step created_step = {
     "Created by this entity", "Expires", "expire_time",
     "Replace those that others depend on. Then add -created to revoke them all. To revoke only one, run "
     "\"coffer lease find ID\", which prints the command."};
 static const struct list_step secret_id_logins_step = {
-    "From logins with a secret ID that this entity created", "Expires", "expire_time",
-    "-created does not revoke these, because an application may be using them. They include logins with a certificate "
-    "that it created. Revoke each that is not an application's: \"coffer lease find ID\" prints the command."};
+    "From logins with a secret ID or certificate that this entity created", "Expires", "expire_time",
+    "-created does not revoke these, because an application may be using them. "
+    "Revoke each that is not an application's: \"coffer lease find ID\" prints the command."};
 
 static void print_held(struct report *report)
 {

@@ -290,7 +290,7 @@ def test_logins_with_a_secret_id_that_it_created_are_listed_and_stay(team: Tenan
     unused = child.write("auth/approle/role/next/secret-id").data["secret_id_accessor"]
     done = team.cli("entity", "revoke", "-created", "-secret-ids", "eve")
     assert "approle, role ci" in done.stdout
-    assert re.search(rf"(?s)\d\. From logins with a secret ID that this entity created \(4\):\n.*{lease}.*\n\n-created does not", done.stdout)
+    assert re.search(rf"(?s)\d\. From logins with a secret ID or certificate that this entity created \(4\):\n.*{lease}.*\n\n-created does not", done.stdout)
     expected = {lease, unused, *(token.read("auth/token/lookup-self").ok(200).data["accessor"] for token in (ci, child))}
     assert done.returncode == 0 and all(one in done.stdout for one in expected) and team.has(lease)
     assert {one["id"] for one in team.root.read(f"identity/entity/id/{entity}/credentials").data["secret_id_logins"]} == expected

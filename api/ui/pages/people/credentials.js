@@ -78,7 +78,7 @@ function doneView(id, targets, {warnings, sealed, unattributed, isPartial}) {
     panel("What is left to do", h("p", null, "Remove or reset their logins, and go through the lists below.", isPartial && " Look for them in the namespaces that you cannot search.",
       " Then rotate what they have seen. This lists it, given the audit files of all nodes:"), h("pre", null, command), copier(() => command),
       h("p", null, h("small", null, "A person may have access that the server does not know of: see ", h("code", null, "coffer entity revoke -help"), "."))),
-    listPanel("Still working, because revoking the lease does not end them", surviving.map(one => ({...one, revoked: false}))),
+    listPanel("Still working where the warnings say", surviving.map(one => ({...one, revoked: false}))),
   ];
 }
 
