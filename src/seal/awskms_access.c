@@ -25,7 +25,8 @@ static struct fallback {
     enum awskms_action action;
     int64_t retry_at_ms; /* until then the legacy access goes first */
 } fallbacks[FALLBACKS_MAX];
-static size_t n_added;
+static const json_t *proven[FALLBACKS_MAX]; /* the stanzas whose configured access has worked */
+static size_t n_added, n_proven;
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 
 static struct fallback *find_fallback(const json_t *settings, enum awskms_action action)
@@ -40,6 +41,22 @@ static bool fell_back(const json_t *settings, enum awskms_action action)
 {
     pthread_mutex_lock(&mutex);
     bool is_found = find_fallback(settings, action) != NULL;
+    pthread_mutex_unlock(&mutex);
+    return is_found;
+}
+
+static bool is_proven_locked(const json_t *settings)
+{
+    for (size_t i = 0; i < FALLBACKS_MAX; i++)
+        if (proven[i] == settings)
+            return true;
+    return false;
+}
+
+static bool is_proven(const json_t *settings)
+{
+    pthread_mutex_lock(&mutex);
+    bool is_found = is_proven_locked(settings);
     pthread_mutex_unlock(&mutex);
     return is_found;
 }
@@ -69,6 +86,8 @@ static void note_success(const json_t *settings, enum awskms_action action, cons
         log_info("seal", "\"%s\" uses its configured AWS identity and endpoint for kms:%s now", name,
                  action_names[action]);
     }
+    if (reason == NULL && !is_proven_locked(settings))
+        proven[n_proven++ % FALLBACKS_MAX] = settings;
     if (reason != NULL && took_ms >= SLOW_MS)
         known->retry_at_ms = clock_steady_ms() + RETRY_FACTOR * took_ms;
     pthread_mutex_unlock(&mutex);
@@ -175,6 +194,13 @@ static void warn_of_unused_role(const json_t *settings, const struct aws_keys *k
                          "credentials file takes precedence");
 }
 
+/* An outage must not move the unseal key: for the other identity, the alias may name another key. */
+static bool may_try_other(const json_t *settings, enum awskms_action action, const struct attempt *failed)
+{
+    bool is_outage = failed->err.code == ERR_UPSTREAM || failed->kms.is_throttled;
+    return action != AWSKMS_ENCRYPT || !is_outage || !is_proven(settings);
+}
+
 /*
  * While only the legacy access can decrypt, it also goes first for encrypting. An alias names another key in the role's
  * account, and the unseal key must not move to a key that nodes of an earlier version cannot use.
@@ -193,8 +219,10 @@ int awskms_call(const json_t *settings, enum awskms_action action, const json_t 
     int rc = try_call(&arena, first, second, action, body, ret_answer);
     int64_t took_ms = clock_steady_ms() - start_ms;
     bool has_first_failed = rc != OK;
-    if (has_first_failed)
+    if (has_first_failed && may_try_other(settings, action, first))
         rc = try_call(&arena, second, first, action, body, ret_answer);
+    else
+        second->err = first->err;
     if (rc == OK && !is_legacy_first)
         note_success(settings, action, has_first_failed ? err_text(&configured.err) : NULL, took_ms);
     if (configured.is_open)

@@ -186,6 +186,39 @@ def test_a_fallback_does_not_move_the_unseal_key_to_the_key_that_the_alias_names
     assert {call.principal for call in aws.kms_calls()} == {"machine"}
 
 
+def test_a_throttled_call_does_not_move_the_unseal_key_to_the_machines_key(nodes: Any, aws: KmsAndSts, monkeypatch: pytest.MonkeyPatch) -> None:
+    aws.aliases["role.sealer"], answer = "k2", aws._kms
+    node = node_with(nodes, aws, ROLE)
+    node.start()
+    keys = initialise(node)
+
+    def throttle(request: Any) -> dict[str, Any]:
+        reply = answer(request)
+        if aws.calls[-1].action == "Encrypt" and aws.calls[-1].principal == "role.sealer":
+            raise Refused("Throttling")
+        return reply
+    monkeypatch.setattr(aws, "_kms", throttle)
+    nonce = begin(node, secret_shares=1, secret_threshold=1)
+    assert "Throttling" in node.api("PUT", "sys/rekey/update", keys.root_token, key=keys.shares[0], nonce=nonce).errors[0]
+    assert {call.principal for call in aws.kms_calls()} == {"role.sealer"}
+
+
+def test_the_unseal_key_stays_with_its_kms_key_while_an_earlier_version_is_a_member(nodes: Any, aws: KmsAndSts, tmp_path: pathlib.Path) -> None:
+    aws.aliases["role.sealer"] = "k2"
+    cluster = AutoUnsealed(tmp_path / "cluster", nodes.authority, binary=released.binary(BEFORE_2_6), is_steady=True,
+                           **configure(aws, Identity("", ROLE, {})))
+    nodes.made.append(cluster)
+    old = cluster.ready().wait_leader()
+    upgraded = cluster.standbys()
+    for node in upgraded:
+        node.binary = node.default_binary()
+        node.restart()
+        wait_for(f"{node.name} unseals", lambda node=node: not node.status()["sealed"])
+    old.stop()
+    says(cluster.wait_leader(), "moving the unseal key to another KMS key")
+    assert not any("the unseal key was replaced" in node.process.text_since_start() for node in upgraded)
+
+
 def test_a_role_that_fails_slowly_is_not_tried_at_each_call(nodes: Any, aws: KmsAndSts, monkeypatch: pytest.MonkeyPatch) -> None:
     tries: list[float] = []
 
