@@ -91,7 +91,8 @@ static int in_session(const struct device *device, session_fn *fn, void *arg, st
     struct hsm_place place = {.slot = json_str(device->config, "slot", ""),
                               .token_label = json_str(device->config, "token_label", ""),
                               .serial = json_str(device->config, "serial", ""),
-                              .pin = json_str(device->config, "pin", "")};
+                              .pin = json_str(device->config, "pin", ""),
+                              .is_trial = device->is_trial};
     int rc = pkcs11_find_library(device->host, json_str(device->config, "lib", ""), &place.library, err);
     if (rc != OK)
         return rc;

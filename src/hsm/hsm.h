@@ -28,6 +28,7 @@ struct hsm_place {
     const char *token_label;
     const char *serial; /* may be NULL */
     const char *pin;
+    bool is_trial; /* a person asks for this one attempt, so it is made even with a PIN that was refused */
 };
 
 struct hsm_key {
@@ -52,7 +53,7 @@ bool hsm_knows_hash(const char *name);
 struct hsm;
 /*
  * Opens a session and logs in. ERR_INVALID when there is no such library or token; ERR_DENIED when the PIN is refused:
- * then it is not tried again, for that would lock the token. ERR_UPSTREAM for all else.
+ * then it is not tried again until a login succeeds, for that would lock the token. ERR_UPSTREAM for all else.
  */
 int hsm_open(const struct hsm_place *place, struct hsm **ret_hsm, struct err *err) MUST_CHECK;
 void hsm_close(struct hsm *hsm);

@@ -38,34 +38,53 @@ static ck_rv_t call_login(const struct hsm *hsm, const char *pin, bool is_known)
     return rv == CKR_USER_ALREADY_LOGGED_IN && is_known ? CKR_OK : rv;
 }
 
-static int log_in(const struct hsm *hsm, const char *pin, struct err *err)
+/* A successful login resets the token's count of wrong PINs, and one of them may be the right one by now. */
+static void note_login(struct hsm_token *token, const unsigned char hash[PIN_HASH_SIZE])
 {
-    struct hsm_token *token = hsm->token;
-    unsigned char hash[PIN_HASH_SIZE];
-    must_have(HMAC(EVP_sha256(), token->salt, sizeof token->salt, (const void *)pin, strlen(pin), hash, NULL));
-    bool has_login = token->n_sessions > 0 || token->idle_session != CK_INVALID_HANDLE;
-    bool is_known = has_login && secret_equal(token->pin, hash, sizeof hash);
-    if (was_refused(token, hash))
-        return err_set(err, ERR_DENIED, "the HSM has refused the PIN; " PIN_ADVICE);
-    if (!is_known && token->n_sessions > 0)
-        return err_set(err, ERR_DENIED, "the PIN is not the one with which the token is in use");
-    if (!is_known)
-        close_idle_session(hsm);
-    ck_rv_t rv = call_login(hsm, pin, is_known);
-    if (rv == CKR_OK)
-        memcpy(token->pin, hash, sizeof hash);
+    memcpy(token->pin, hash, PIN_HASH_SIZE);
+    memset(token->wrong_pins, 0, sizeof token->wrong_pins);
+}
+
+static int fail_login(const struct hsm *hsm, const struct hsm_place *place, const unsigned char hash[PIN_HASH_SIZE],
+                      ck_rv_t rv, struct err *err)
+{
     if (rv != CKR_PIN_INCORRECT && rv != CKR_PIN_LEN_RANGE && rv != CKR_PIN_INVALID)
         return hsm_refused(rv, "let us log in", err);
-    memcpy(token->wrong_pins[token->n_wrong++ % WRONG_PINS], hash, sizeof hash);
+    if (place->is_trial)
+        return err_set(err, ERR_DENIED, "the HSM refuses the PIN; further wrong ones may lock the token");
+    memcpy(hsm->token->wrong_pins[hsm->token->n_wrong++ % WRONG_PINS], hash, PIN_HASH_SIZE);
     return err_set(err, ERR_DENIED, "the HSM refuses the PIN; " PIN_ADVICE);
 }
 
-static int open_logged_in(struct hsm *hsm, const char *pin, struct err *err)
+/* ERR_CONFLICT: an idle login had another PIN. A library may learn of a changed PIN only when it is initialized. */
+static int log_in(const struct hsm *hsm, const struct hsm_place *place, struct err *err)
+{
+    struct hsm_token *token = hsm->token;
+    unsigned char hash[PIN_HASH_SIZE];
+    must_have(
+        HMAC(EVP_sha256(), token->salt, sizeof token->salt, (const void *)place->pin, strlen(place->pin), hash, NULL));
+    bool has_login = token->n_sessions > 0 || token->idle_session != CK_INVALID_HANDLE;
+    bool is_known = has_login && secret_equal(token->pin, hash, sizeof hash);
+    if (!place->is_trial && was_refused(token, hash))
+        return err_set(err, ERR_DENIED, "the HSM has refused the PIN; " PIN_ADVICE);
+    if (!is_known && token->n_sessions > 0)
+        return err_set(err, ERR_DENIED, "the PIN is not the one with which the token is in use");
+    if (!is_known && has_login) {
+        close_idle_session(hsm);
+        return ERR_CONFLICT;
+    }
+    ck_rv_t rv = call_login(hsm, place->pin, is_known);
+    if (rv == CKR_OK && !is_known)
+        note_login(token, hash);
+    return rv == CKR_OK ? OK : fail_login(hsm, place, hash, rv, err);
+}
+
+static int open_logged_in(struct hsm *hsm, const struct hsm_place *place, struct err *err)
 {
     ck_rv_t rv = hsm->calls->C_OpenSession(hsm->token->slot, CKF_SERIAL_SESSION, NULL, NULL, &hsm->session);
     if (rv != CKR_OK)
         return hsm_refused(rv, "open a session", err);
-    int rc = log_in(hsm, pin, err);
+    int rc = log_in(hsm, place, err);
     if (rc == OK)
         hsm->token->n_sessions++;
     else
@@ -81,12 +100,13 @@ static int open_session(struct hsm *hsm, const struct hsm_place *place, struct e
         return rc;
     hsm->token = hsm_library_token(hsm->library, slot);
     pthread_mutex_lock(&hsm->token->mutex);
-    rc = open_logged_in(hsm, place->pin, err);
+    rc = open_logged_in(hsm, place, err);
     pthread_mutex_unlock(&hsm->token->mutex);
     return rc;
 }
 
-int hsm_open(const struct hsm_place *place, struct hsm **ret_hsm, struct err *err)
+/* A failure finalizes the library, unless others use it. */
+static int try_open(const struct hsm_place *place, struct hsm **ret_hsm, struct err *err)
 {
     struct hsm hsm = {0};
     int rc = hsm_library_enter(&hsm, place->library, err);
@@ -100,6 +120,14 @@ int hsm_open(const struct hsm_place *place, struct hsm **ret_hsm, struct err *er
     *ret_hsm = must_have(malloc(sizeof hsm));
     **ret_hsm = hsm;
     return OK;
+}
+
+int hsm_open(const struct hsm_place *place, struct hsm **ret_hsm, struct err *err)
+{
+    int rc = try_open(place, ret_hsm, err);
+    if (rc == ERR_CONFLICT)
+        rc = try_open(place, ret_hsm, err);
+    return rc == ERR_CONFLICT ? err_set(err, ERR_DENIED, "the PIN is not the one with which the token is in use") : rc;
 }
 
 static void end_session(struct hsm *hsm, bool lingers)

@@ -2,7 +2,9 @@
 """CAs whose keys stay in an HSM or in KMS: what they sign, and who may use and change a key."""
 import concurrent.futures
 import json
+import os
 import pathlib
+import subprocess
 from collections.abc import Iterator
 from typing import Any
 
@@ -14,6 +16,7 @@ from lib.importing import report_of, run_import, save, started
 from lib.key_devices import CONFIGS, Ca, Hsm, Kms, library_block, openssl, pem_of
 from lib.node import Bao, Node
 from lib.process import wait_for
+from lib.softhsm import LIBRARY, PIN
 
 pytestmark = pytest.mark.coffer_only
 
@@ -187,6 +190,21 @@ def test_a_wrong_pin_is_refused_while_another_session_is_logged_in(site: Node, h
         hsm.heal()
         refusal.refused(400, "not the one with which the token is in use")
         issuing.result()  # the refusal has not ended its session
+
+
+@pytest.mark.parametrize("is_tried_too_early", [False, True])
+def test_a_changed_pin_is_accepted_and_can_be_changed_back(nodes: Any, tmp_path: pathlib.Path, is_tried_too_early: bool) -> None:
+    hsm = Hsm(tmp_path)
+    key = hsm.new_key()
+    ca = Ca(started(nodes.node(config_extra=hsm.server_config, env=hsm.env)).root, "ca").grant(hsm.config, key).generate()
+    for old, new in (PIN, "777777"), ("777777", PIN):
+        if is_tried_too_early:
+            ca.client.patch(ca.config_path, pin=new).refused(400, "PIN")
+        subprocess.run(["pkcs11-tool", f"--module={LIBRARY}", "--token-label=coffer", "--login", f"--pin={old}", "--change-pin",
+                        f"--new-pin={new}"], env=os.environ | hsm.env, check=True, capture_output=True)
+        ca.try_issue()
+        ca.client.patch(ca.config_path, pin=new).ok(204)
+        ca.issue()
 
 
 def test_a_namespace_gets_only_its_own_keys_and_what_is_lent(site: Node, ca: Ca, hsm: Hsm, kms: Kms) -> None:
