@@ -495,9 +495,47 @@ int crl_forget(struct request *req)
     return OK;
 }
 
+/* Another issuer of the same authority may have signed it already. */
+static int sign_unless_signed(struct request *req, const struct ca *ca)
+{
+    json_t *config, *last = NULL, *list;
+    int rc = mount_get(req, path_in(req, "lists/", ca), &last);
+    if (rc == OK)
+        request_own(req, last);
+    if ((rc != OK && rc != ERR_NOTFOUND) || json_object_get(last, "der") != NULL)
+        return rc;
+    rc = crl_config(req, &config);
+    if (rc == OK)
+        rc = make(req, ca, config, last, &list);
+    return rc == OK && json_flag(config, "enable_delta", false)
+               ? make_delta(req, ca, config, json_int(list, "number", 0), &list)
+               : rc;
+}
+
+/* Other lists are signed when they are fetched, but a device may be down by then. */
+static int sign_external_lists(struct request *req)
+{
+    json_t *issuers;
+    int rc = item_all(req, &issuer_items, &issuers);
+    for (size_t i = 0; rc == OK && i < json_array_size(issuers); i++) {
+        struct ca ca;
+        rc = ca_open_item(req, json_array_get(issuers, i), USAGE_CRL, &ca);
+        if (rc == OK) {
+            rc = ca.external_ref != NULL ? sign_unless_signed(req, &ca) : OK;
+            ca_close(&ca);
+        } else if (rc == ERR_INVALID) { /* it signs no CRL */
+            req->err = (struct err){0};
+            rc = OK;
+        }
+    }
+    return rc;
+}
+
 int pki_crl_rotate(struct request *req)
 {
     int rc = crl_forget(req);
+    if (rc == OK)
+        rc = sign_external_lists(req);
     if (rc == OK)
         reply_data(req, json_pack("{s:b}", "success", 1));
     return rc;

@@ -119,13 +119,22 @@ def test_the_last_crl_and_delta_survive_a_rotation_but_not_their_expiry(site: Si
     site.kms.fail("denied")
     ca.revoke(second)
     for _ in range(2):
-        ca.client.read(f"{unique}/crl/rotate").ok(200)
+        ca.client.read(f"{unique}/crl/rotate").refused(502)
+        ca.client.write(f"{unique}/config/crl", expiry="100h").ok()
         assert ca.revoked() == set() and ca.revoked("crl/delta") == {first.serial_number}
     site.kms.heal()
     ca.client.write(f"{unique}/config/crl", auto_rebuild=False, enable_delta=False, expiry="1s").ok()
     assert ca.revoked() == {first.serial_number, second.serial_number}
     site.kms.fail("denied")
     wait_for("the expired CRL is not served", lambda: ca.anonymous.read(f"{unique}/crl").status == 502, every=0.2)
+
+
+def test_a_rotation_signs_the_crl_that_is_served_during_an_outage(site: Site, unique: str) -> None:
+    ca = site.granted("kms", unique).generate()
+    ca.revoke(revoked := ca.issue())
+    assert ca.client.read(f"{unique}/crl/rotate").ok(200).data == {"success": True}
+    site.kms.fail("denied")
+    assert ca.revoked() == {revoked.serial_number}
 
 
 def test_a_hung_device_gets_few_calls_and_holds_up_no_other_request(site: Site, unique: str) -> None:
