@@ -8,6 +8,7 @@
 #include "cli/options.h"
 
 const struct upgrade_release upgrade_releases[] = {
+    /* clang-format off */
     {"58f3790", "2.0.0", FROM_58F3790},
     {"a75b8110", "2.1.0", FROM_A75B8110},
     {"a63f8f64", "2.1.0", FROM_A63F8F64},
@@ -16,6 +17,7 @@ const struct upgrade_release upgrade_releases[] = {
     {"30cebe31", "2.4.0", FROM_30CEBE31},
     {"0c1b5559", "2.5.0", FROM_0C1B5559},
     {0},
+    /* clang-format on */
 };
 
 unsigned upgrade_releases_of(const char *version)
