@@ -5,6 +5,7 @@ import {again} from "./dom.js";
 
 const TOKEN = "token";
 const WRAPPING_TOKENS = "wrappingTokens";
+const LINEAGE = "lineage"; // shared by the tabs of one login, even after an application has made one of them log in again
 const LOGGED_OUT = "loggedOut"; // if set, this tab does not adopt another tab's login
 const OF_PROVIDER = /^\/ui\/vault\/(.+)\/identity\/oidc\/provider\//;
 
@@ -13,6 +14,8 @@ export const namespace = () => (OF_PROVIDER.exec(location.pathname)?.[1] ?? new 
 
 /** Returns the URL of a namespace's home page. Following it reloads the UI, which drops all state of the previous namespace. */
 export const homeOf = name => `/ui/${name && `?namespace=${encodeURIComponent(name).replaceAll("%2F", "/")}`}`;
+
+const ownLineage = () => sessionStorage.getItem(LINEAGE);
 
 const tabs = new BroadcastChannel("session");
 let awaited = null; // the ID of the offer that this tab accepts
@@ -23,23 +26,26 @@ export const session = {
   get token() {
     return sessionStorage.getItem(TOKEN);
   },
-  begin(token) {
+  begin(token, lineage = String(Math.random())) {
     this.hasEnded = false;
     awaited = null;
     sessionStorage.setItem(TOKEN, token);
+    sessionStorage.setItem(LINEAGE, ownLineage() ?? lineage);
   },
   end: () => sessionStorage.clear(),
 
-  /** Forgets the token in every tab that has it. The token stays valid. */
+  /** Forgets the token in every tab of this login. The token stays valid. */
   logOut() {
-    tabs.postMessage({type: "logout", token: this.token});
+    tabs.postMessage({type: "logout", token: this.token, lineage: ownLineage()});
     forget();
   },
 
   /** Forgets the token in this tab only, and accepts no other tab's login in its place. */
   leave() {
+    const lineage = ownLineage();
     awaited = null;
     forget();
+    if (lineage) sessionStorage.setItem(LINEAGE, lineage);
   },
 
   /** Asks the other tabs for their login. */
@@ -51,7 +57,7 @@ export const session = {
 
   /** For a login in another window: this tab calls expect(id), and that window calls offer(id) with the same ID. */
   expect: id => (awaited = id),
-  offer: id => tabs.postMessage({type: "offer", id, token: session.token, entries: storedEntries()}),
+  offer: id => tabs.postMessage({type: "offer", id, token: session.token, lineage: ownLineage(), entries: storedEntries()}),
 };
 
 const storedEntries = () => Object.fromEntries(Object.entries(JSON.parse(sessionStorage.getItem(WRAPPING_TOKENS)) ?? {})
@@ -82,15 +88,15 @@ function forget() {
 /** Reloads the home page, so that nothing of the session stays in memory. */
 export const restart = () => location.replace(homeOf(namespace()));
 
-tabs.onmessage = ({data: {type, id, token, entries}}) => {
+tabs.onmessage = ({data: {type, id, token, lineage, entries}}) => {
   if (type === "request" && session.token) session.offer(id);
   if (type === "offer" && id === awaited && !session.token) {
-    session.begin(token);
+    session.begin(token, lineage ?? undefined);
     storeEntries(entries);
     again();
   }
   if (type === "wrappingTokens" && token === session.token) storeEntries(entries);
-  if (type === "logout" && token === session.token) {
+  if (type === "logout" && (token === session.token || (lineage && lineage === ownLineage()))) {
     forget();
     restart();
   }

@@ -105,6 +105,24 @@ def test_another_tabs_login_counts_for_prompt_none_but_not_for_prompt_login(site
     ann.sees("Log out")
 
 
+def test_logging_out_reaches_a_tab_that_an_application_made_log_in_again(site: Node, ann: Browser, application: str) -> None:
+    ann.open(f"{site.address}/ui/")
+    ann.sees("Log out")
+    first = ann.driver.current_window_handle
+    ann.driver.switch_to.new_window("tab")
+    second = ann.driver.current_window_handle
+    begin(ann, application, prompt="login")
+    log_in(ann, "This application asks for a new login")
+    ann.open(f"{site.address}/ui/")
+    ann.sees("Log out")
+    ann.driver.switch_to.window(first)
+    ann.press("Log out")
+    ann.driver.switch_to.window(second)
+    wait_for("it has no token", lambda: ann.driver.execute_script("return !sessionStorage.getItem('token')"))
+    ann.driver.close()
+    ann.driver.switch_to.window(first)
+
+
 def test_refusals_go_back_to_the_application(ann: Browser, application: str) -> None:
     refusals = [({"scope": "profile"}, "invalid_request"), ({"code_challenge": "short"}, "invalid_request"), ({"prompt": "none login"}, "invalid_request"),
                 ({"max_age": "soon"}, "invalid_request"), ({"response_type": "token"}, "unsupported_response_type"), ({"request": "x"}, "request_not_supported")]

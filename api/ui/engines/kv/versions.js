@@ -32,7 +32,7 @@ function row(store, path, secret, one) {
     asks: about && [`${text} version ${one.version} of ${name}?`, {about, verb: text}]});
   return [
     h("a", {href: link("kv", name, {version: one.version})}, `Version ${one.version}`), [when(one.created_time), by(one.created_by)],
-    [state(one), one.isDeleted && [by(one.deleted_by), " "], one.version === secret.current && badge("latest", "good")],
+    [state(one), one.isDeleted && !one.destroyed && [by(one.deleted_by), " "], one.version === secret.current && badge("latest", "good")],
     !one.destroyed && h("div", {className: "actions"}, !one.isDeleted && restoration(store, path, secret, one.version, "quiet"),
       one.isDeleted ? change("Undelete", "undelete") : change("Delete", "delete", "You can undo this."),
       change("Destroy", "destroy", "This cannot be undone.")),
