@@ -22,8 +22,9 @@ struct device {
     const struct key_provider *provider;
     struct host_access host;
     const json_t *config, *key;
-    const char *pinned_id; /* what the key's name resolved to at the first contact; or "" */
-    bool is_trial;         /* the settings are not stored yet, so a failure says nothing about the stored ones */
+    const char *pinned_id;  /* what the key's name resolved to at the first contact; or "" */
+    int64_t pin_verified_s; /* when a write of the PIN was last verified; or 0 */
+    bool is_trial;          /* the settings are not stored yet, so a failure says nothing about the stored ones */
 };
 
 enum signature_scheme { SCHEME_ECDSA, SCHEME_RSA_PKCS1, SCHEME_RSA_PSS };

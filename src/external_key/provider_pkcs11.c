@@ -92,6 +92,7 @@ static int in_session(const struct device *device, session_fn *fn, void *arg, st
                               .token_label = json_str(device->config, "token_label", ""),
                               .serial = json_str(device->config, "serial", ""),
                               .pin = json_str(device->config, "pin", ""),
+                              .pin_verified_s = device->pin_verified_s,
                               .is_trial = device->is_trial};
     int rc = pkcs11_find_library(device->host, json_str(device->config, "lib", ""), &place.library, err);
     if (rc != OK)

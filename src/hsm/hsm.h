@@ -28,7 +28,8 @@ struct hsm_place {
     const char *token_label;
     const char *serial; /* may be NULL */
     const char *pin;
-    bool is_trial; /* a person asks for this one attempt, so it is made even with a PIN that was refused */
+    int64_t pin_verified_s; /* when the PIN was last found to be right, or 0; a refusal before that is forgotten */
+    bool is_trial;          /* a person asks for this one attempt, so it is made even with a PIN that was refused */
 };
 
 struct hsm_key {

@@ -23,7 +23,10 @@ struct hsm_token {
     /* Keeps the login alive between two users; or CK_INVALID_HANDLE. */
     ck_session_handle_t idle_session;
     unsigned char pin[PIN_HASH_SIZE]; /* of the login, while there is any session */
-    unsigned char wrong_pins[WRONG_PINS][PIN_HASH_SIZE];
+    struct wrong_pin {
+        unsigned char hash[PIN_HASH_SIZE];
+        int64_t verified_s; /* as in hsm_place */
+    } wrong_pins[WRONG_PINS];
     size_t n_wrong;
 };
 

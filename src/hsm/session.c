@@ -11,10 +11,11 @@
 
 #define PIN_ADVICE "it is not tried again, because that would lock the token: configure another PIN"
 
-static bool was_refused(const struct hsm_token *token, const unsigned char hash[PIN_HASH_SIZE])
+static bool was_refused(const struct hsm_token *token, const unsigned char hash[PIN_HASH_SIZE], int64_t verified_s)
 {
     for (size_t i = 0; i < WRONG_PINS; i++)
-        if (secret_equal(token->wrong_pins[i], hash, PIN_HASH_SIZE))
+        if (secret_equal(token->wrong_pins[i].hash, hash, PIN_HASH_SIZE) &&
+            token->wrong_pins[i].verified_s >= verified_s)
             return true;
     return false;
 }
@@ -52,7 +53,9 @@ static int fail_login(const struct hsm *hsm, const struct hsm_place *place, cons
         return hsm_refused(rv, "let us log in", err);
     if (place->is_trial)
         return err_set(err, ERR_DENIED, "the HSM refuses the PIN; further wrong ones may lock the token");
-    memcpy(hsm->token->wrong_pins[hsm->token->n_wrong++ % WRONG_PINS], hash, PIN_HASH_SIZE);
+    struct wrong_pin *wrong = &hsm->token->wrong_pins[hsm->token->n_wrong++ % WRONG_PINS];
+    memcpy(wrong->hash, hash, PIN_HASH_SIZE);
+    wrong->verified_s = place->pin_verified_s;
     return err_set(err, ERR_DENIED, "the HSM refuses the PIN; " PIN_ADVICE);
 }
 
@@ -65,7 +68,7 @@ static int log_in(const struct hsm *hsm, const struct hsm_place *place, struct e
         HMAC(EVP_sha256(), token->salt, sizeof token->salt, (const void *)place->pin, strlen(place->pin), hash, NULL));
     bool has_login = token->n_sessions > 0 || token->idle_session != CK_INVALID_HANDLE;
     bool is_known = has_login && secret_equal(token->pin, hash, sizeof hash);
-    if (!place->is_trial && was_refused(token, hash))
+    if (!place->is_trial && was_refused(token, hash, place->pin_verified_s))
         return err_set(err, ERR_DENIED, "the HSM has refused the PIN; " PIN_ADVICE);
     if (!is_known && token->n_sessions > 0)
         return err_set(err, ERR_DENIED, "the PIN is not the one with which the token is in use");

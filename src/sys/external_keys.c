@@ -3,6 +3,8 @@
  * external_keys.c — sys/external-keys: configs, which name a device, and the keys in it. While a mount uses a key, its
  * settings and those of its config may change only if the device then still signs with the same key pair.
  */
+#include <sys/param.h>
+
 #include "sys/external_keys.h"
 
 #include "base/format.h"
@@ -90,7 +92,8 @@ static int take_config(struct request *req, struct external_key *key)
     int rc = external_settings_take(req, provider->config_settings, json_object_get(key->config, "values"), &settings);
     if (rc != OK)
         return rc;
-    key->config = json_pack("{s:s, s:O}", "plugin", name, "values", settings);
+    key->config = json_pack("{s:s, s:O, s:O*}", "plugin", name, "values", settings, "pin_verified_s",
+                            json_object_get(key->config, "pin_verified_s"));
     request_own(req, key->config);
     return provider->check_config(settings, &req->err);
 }
@@ -99,6 +102,10 @@ static int verify_config(struct request *req, const struct external_key *key)
 {
     struct device device = external_key_device(req, key);
     device.is_trial = true;
+    /* Lets each node try the PIN once more, if the token has refused it there. */
+    if (field_given(req, "pin") && !json_str_is(req->fields, "pin", EXTERNAL_REDACTED))
+        json_object_set_new(key->config, "pin_verified_s",
+                            json_integer(MAX(request_time_s(req), device.pin_verified_s + 1)));
     int rc = request_still_leading(req);
     return rc == OK ? fail_verification(req, device_connect(&device, &req->err), "failed to verify config") : rc;
 }

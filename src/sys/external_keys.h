@@ -5,6 +5,8 @@
 
 #include "core/engine/engine.h"
 
+#define EXTERNAL_REDACTED "(redacted)"
+
 extern const struct field sys_external_config_fields[], sys_external_key_fields[];
 
 int sys_external_configs_list(struct request *req);

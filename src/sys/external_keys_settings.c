@@ -6,8 +6,6 @@
 #include "core/engine/request.h"
 #include "sys/external_keys.h"
 
-#define REDACTED "(redacted)"
-
 const struct field sys_external_config_fields[] = {
     {"plugin", FIELD_STRING, "The provider: pkcs11 or awskms.", .choices = "pkcs11 awskms"},
     {"verify", FIELD_BOOL,
@@ -53,7 +51,7 @@ static bool is_among(const char *const *names, const char *name)
 static int take_setting(struct request *req, const struct field *field, const json_t *stored, json_t *settings)
 {
     json_t *value = field_json(req, field->name);
-    if (field->type == FIELD_SECRET && json_str_is(req->fields, field->name, REDACTED))
+    if (field->type == FIELD_SECRET && json_str_is(req->fields, field->name, EXTERNAL_REDACTED))
         value = json_object_get(stored, field->name);
     if (value != NULL)
         json_object_set(settings, field->name, value);
@@ -83,6 +81,6 @@ json_t *external_settings_redact(const json_t *settings)
     json_t *copy = json_deep_copy(settings);
     for (const struct field *field = sys_external_config_fields; field->name != NULL; field++)
         if (field->type == FIELD_SECRET && json_object_get(copy, field->name) != NULL)
-            json_object_set_new(copy, field->name, json_string(REDACTED));
+            json_object_set_new(copy, field->name, json_string(EXTERNAL_REDACTED));
     return copy;
 }

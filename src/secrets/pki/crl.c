@@ -495,18 +495,17 @@ int crl_forget(struct request *req)
     return OK;
 }
 
-/* Another issuer of the same authority may have signed it already. */
-static int sign_unless_signed(struct request *req, const struct ca *ca)
+/* Signs the lists that are due. Unlike crl_get(), it fails instead of falling back to an earlier one. */
+static int sign_due_lists(struct request *req, const struct ca *ca)
 {
-    json_t *config, *last = NULL, *list;
-    int rc = mount_get(req, path_in(req, "lists/", ca), &last);
+    json_t *config, *list = NULL;
+    int rc = mount_get(req, path_in(req, "lists/", ca), &list);
     if (rc == OK)
-        request_own(req, last);
-    if ((rc != OK && rc != ERR_NOTFOUND) || json_object_get(last, "der") != NULL)
-        return rc;
-    rc = crl_config(req, &config);
-    if (rc == OK)
-        rc = make(req, ca, config, last, &list);
+        request_own(req, list);
+    if (rc == OK || rc == ERR_NOTFOUND)
+        rc = crl_config(req, &config);
+    if (rc == OK && json_object_get(list, "der") == NULL)
+        rc = make(req, ca, config, list, &list);
     return rc == OK && json_flag(config, "enable_delta", false)
                ? make_delta(req, ca, config, json_int(list, "number", 0), &list)
                : rc;
@@ -521,7 +520,7 @@ static int sign_external_lists(struct request *req)
         struct ca ca;
         rc = ca_open_item(req, json_array_get(issuers, i), USAGE_CRL, &ca);
         if (rc == OK) {
-            rc = ca.external_ref != NULL ? sign_unless_signed(req, &ca) : OK;
+            rc = ca.external_ref != NULL ? sign_due_lists(req, &ca) : OK;
             ca_close(&ca);
         } else if (rc == ERR_INVALID) { /* it signs no CRL */
             req->err = (struct err){0};
@@ -544,6 +543,8 @@ int pki_crl_rotate(struct request *req)
 int pki_crl_rotate_delta(struct request *req)
 {
     int rc = clear(req, "deltas/");
+    if (rc == OK)
+        rc = sign_external_lists(req);
     if (rc == OK)
         reply_data(req, json_pack("{s:b}", "success", 1));
     return rc;

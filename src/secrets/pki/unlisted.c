@@ -2,6 +2,7 @@
 /* unlisted.c — warns that a revoked certificate may still be accepted, because no CRL says that it is revoked. */
 #include <sys/param.h>
 
+#include "core/engine/external_key.h"
 #include "core/engine/lease.h"
 #include "core/engine/revoke.h"
 #include "core/engine/warning_header.h"
@@ -13,7 +14,8 @@ static int can_sign_crl(struct request *req, const json_t *issuer, bool *ret_can
     X509 *certificate = issuer_may(issuer, USAGE_CRL) ? issuer_certificate(req, issuer) : NULL;
     int rc = certificate != NULL ? key_of_certificate(req, certificate, &key) : OK;
     X509_free(certificate);
-    *ret_can = key != NULL;
+    const char *ref = key != NULL ? key_external_ref(key) : NULL;
+    *ret_can = key != NULL && (ref == NULL || external_key_seems_usable(req, ref));
     return rc;
 }
 

@@ -129,12 +129,29 @@ def test_the_last_crl_and_delta_survive_a_rotation_but_not_their_expiry(site: Si
     wait_for("the expired CRL is not served", lambda: ca.anonymous.read(f"{unique}/crl").status == 502, every=0.2)
 
 
-def test_a_rotation_signs_the_crl_that_is_served_during_an_outage(site: Site, unique: str) -> None:
+@pytest.mark.parametrize("route, crl", [("rotate", "crl"), ("rotate-delta", "crl/delta")])
+def test_a_rotation_signs_the_crl_that_is_served_during_an_outage(site: Site, unique: str, route: str, crl: str) -> None:
     ca = site.granted("kms", unique).generate()
+    ca.client.write(f"{unique}/config/crl", auto_rebuild=True, enable_delta=True).ok()
+    assert ca.revoked() == set()
     ca.revoke(revoked := ca.issue())
-    assert ca.client.read(f"{unique}/crl/rotate").ok(200).data == {"success": True}
+    assert ca.client.read(f"{unique}/crl/{route}").ok(200).data == {"success": True}
     site.kms.fail("denied")
-    assert ca.revoked() == {revoked.serial_number}
+    assert ca.revoked(crl) == {revoked.serial_number}
+    ca.client.read(f"{unique}/crl/{route}").refused(502)
+
+
+def test_a_revocation_warns_while_the_device_is_known_to_be_down(site: Site, unique: str) -> None:
+    ca = site.granted("kms", unique).generate()
+    first, second = (f"{ca.issue().serial_number:040x}" for _ in range(2))
+
+    def revoke(serial: str) -> str:
+        answer = ca.client.write(f"{unique}/revoke", serial_number=bytes.fromhex(serial).lstrip(b"\0").hex(":")).ok(200)
+        return f"{answer.warnings} {answer.headers.get('X-Coffer-Warning')}"
+    assert "cannot sign" not in revoke(first)
+    site.kms.fail("down")
+    ca.try_issue().refused(502)
+    assert "cannot sign" in revoke(second)
 
 
 def test_a_hung_device_gets_few_calls_and_holds_up_no_other_request(site: Site, unique: str) -> None:

@@ -12,6 +12,7 @@ import pytest
 from cryptography import x509
 
 from lib import released
+from lib.auto_seal import says
 from lib.importing import report_of, run_import, save, started
 from lib.key_devices import CONFIGS, Ca, Hsm, Kms, library_block, openssl, pem_of
 from lib.node import Bao, Node
@@ -192,6 +193,26 @@ def test_a_wrong_pin_is_refused_while_another_session_is_logged_in(site: Node, h
         issuing.result()  # the refusal has not ended its session
 
 
+def change_pin(hsm: Hsm, old: str, new: str) -> None:
+    subprocess.run(["pkcs11-tool", f"--module={LIBRARY}", "--token-label=coffer", "--login", f"--pin={old}", "--change-pin", f"--new-pin={new}"],
+                   env=os.environ | hsm.env, check=True, capture_output=True)
+
+
+def test_every_node_tries_a_refused_pin_again_once_it_is_written_anew(nodes: Any, tmp_path: pathlib.Path) -> None:
+    hsm = Hsm(tmp_path)
+    key = hsm.new_key()
+    cluster = nodes.cluster(3, config_extra=hsm.server_config, env=hsm.env).ready()
+    Ca(cluster.root, "ca").grant(hsm.config, key).generate()
+    change_pin(hsm, PIN, "777777")
+    standby = cluster.standbys()[0]
+    standby.restart()
+    standby.unseal(cluster.keys)
+    says(standby, "the HSM refuses the PIN")
+    change_pin(hsm, "777777", PIN)
+    cluster.root.patch(f"{CONFIGS}/ca", pin=PIN).ok(204)
+    says(standby, "can sign with the external key ca:key again")
+
+
 @pytest.mark.parametrize("is_tried_too_early", [False, True])
 def test_a_changed_pin_is_accepted_and_can_be_changed_back(nodes: Any, tmp_path: pathlib.Path, is_tried_too_early: bool) -> None:
     hsm = Hsm(tmp_path)
@@ -200,8 +221,7 @@ def test_a_changed_pin_is_accepted_and_can_be_changed_back(nodes: Any, tmp_path:
     for old, new in (PIN, "777777"), ("777777", PIN):
         if is_tried_too_early:
             ca.client.patch(ca.config_path, pin=new).refused(400, "PIN")
-        subprocess.run(["pkcs11-tool", f"--module={LIBRARY}", "--token-label=coffer", "--login", f"--pin={old}", "--change-pin",
-                        f"--new-pin={new}"], env=os.environ | hsm.env, check=True, capture_output=True)
+        change_pin(hsm, old, new)
         ca.try_issue()
         ca.client.patch(ca.config_path, pin=new).ok(204)
         ca.issue()

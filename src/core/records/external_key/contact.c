@@ -15,7 +15,8 @@ struct device external_key_device(struct request *req, const struct external_key
                            .host = namespace_host_access(req),
                            .config = json_object_get(key->config, "values"),
                            .key = json_object_get(key->record, "values"),
-                           .pinned_id = json_str(key->record, "pinned_id", "")};
+                           .pinned_id = json_str(key->record, "pinned_id", ""),
+                           .pin_verified_s = json_int(key->config, "pin_verified_s", 0)};
 }
 
 static bool is_expected(const EVP_PKEY *key, const char *expected)

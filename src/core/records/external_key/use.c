@@ -71,6 +71,15 @@ int external_key_check(struct request *req, const char *ref)
     return open_granted(req, ref, &(struct external_key){0});
 }
 
+bool external_key_seems_usable(struct request *req, const char *ref)
+{
+    const struct err before = req->err;
+    struct external_key key = {0};
+    bool is_usable = open_granted(req, ref, &key) == OK && !device_gate_is_failing(external_key_device(req, &key).id);
+    req->err = before;
+    return is_usable;
+}
+
 /* To an engine, every refusal by a device is a failure of that device. A client without a token gets no details. */
 static int fail_at_device(struct request *req, const char *ref, int rc)
 {
