@@ -329,10 +329,12 @@ static int check_target(struct request *req, const struct execution *execution)
     if (strcmp(req->mount->uuid, execution->mount_uuid) != 0 ||
         strcmp(req->namespace->id, execution->namespace_id) != 0)
         return fail(req, ERR_INVALID, "the mount has been replaced since the request was made: ask again");
-    if (req->operation != execution->operation)
-        return fail(req, ERR_INVALID, "a request to %s was approved, but now it would %s: ask again",
-                    operation_name(execution->operation), operation_name(req->operation));
-    return OK;
+    if (req->operation == execution->operation)
+        return OK;
+    if (token_lookup_hash(req, execution->wrapping_hash, &(struct token *){NULL}) == ERR_DENIED)
+        return wrapping_refuse(req); /* a concurrent unwrap has executed the request */
+    return fail(req, ERR_INVALID, "a request to %s was approved, but now it would %s: ask again",
+                operation_name(execution->operation), operation_name(req->operation));
 }
 
 static int count_and_revoke(struct request *req, const struct execution *execution, const json_t **ret_record)
