@@ -54,6 +54,13 @@ def run_import(coffer: Node, bao: Node, file: pathlib.Path, *options: str) -> Co
     return coffer.cli("operator", "import", *options, "-unseal-key", bao.keys.shares[0], file, token=coffer.keys.root_token)
 
 
+def without_unknown_authors(data: Any) -> Any:
+    """OpenBao does not record who wrote or deleted a version, which Coffer shows as null."""
+    if not isinstance(data, dict):
+        return data
+    return {name: without_unknown_authors(value) for name, value in data.items() if value is not None or name not in ("created_by", "deleted_by")}
+
+
 def report_of(done: CompletedProcess[str]) -> dict[str, Any]:
     assert done.returncode == 0, done.stderr
     return json.loads(done.stdout)

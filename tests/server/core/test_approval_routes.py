@@ -48,7 +48,7 @@ NOT_COMPARED = {
         "They depend on rights on other paths, which an approval does not give.",
 }
 IN_MEMORY = ["sys/seal-status", "sys/loggers", "sys/rekey/init", "sys/rotate/root/init", "sys/generate-root/attempt",
-             "sys/locked-users", "sys/storage/raft/configuration", "pki/tidy-status", "transit/cache-config"]
+             "sys/locked-users", "pki/tidy-status", "transit/cache-config"]
 NO_ROUTE = re.compile("unsupported path|cannot write to a path ending in")
 RANDOM = re.compile(r"\S*\d\S*|[A-Za-z]{20,}")
 
@@ -74,6 +74,7 @@ class Site(Furnished):
         """All stored records, the settings in memory, and what the outside services have received."""
         return {key: self.root.read(f"sys/raw/{key}").data for key in records(self.root)} | {
             path: (answer.status, answer.data or answer.json) for path in IN_MEMORY for answer in [self.root.read(path)]} | {
+            "members": [(one["node_id"], one["voter"]) for one in self.root.read("sys/storage/raft/configuration").data["config"]["servers"]],
             "IAM": len(self.iam.calls()), "other services": self.recorder.received,
             "database": self.database.do("SELECT rolname, rolpassword FROM pg_authid ORDER BY 1")}
 
@@ -127,6 +128,8 @@ def leaves(value: object, place: str = "") -> Iterator[str]:
 
 
 def comparable(answer: Answer) -> dict[str, object]:
+    if answer.json and "exceeded the effective max_ttl" in str(answer.json.get("warnings")):  # that depends on the second
+        answer.json["warnings"] = None
     body = leaves(answer.json) if answer.json is not None else ["raw" if answer.raw else "empty"]
     return {"status": answer.status, "type": answer.headers.get("Content-Type"), **collections.Counter(body)}
 

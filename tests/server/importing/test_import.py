@@ -13,6 +13,7 @@ import pytest
 from lib.auto_seal import initialise, wait_open
 from lib.client import Answer, NoAnswer
 from lib.import_data import fill, make_tokens
+from lib.importing import without_unknown_authors
 from lib.node import Bao, Node
 from lib.process import wait_for
 from lib.static_seal import StaticSeal
@@ -76,7 +77,7 @@ def moved(shared_nodes, old):
 def test_reads_answer_as_before(moved):
     _bao, before, coffer = moved
     for path in READS:
-        assert coffer.root.read(path).data == before[path].data, path
+        assert without_unknown_authors(coffer.root.read(path).data) == before[path].data, path
 
 
 def test_tokens_go_on(moved):

@@ -9,6 +9,7 @@ import pytest
 
 from lib import certs
 from lib.import_data import TEXT, fill_logins, fill_secrets
+from lib.importing import without_unknown_authors
 from lib.node import Bao
 from lib.process import wait_for
 
@@ -103,7 +104,7 @@ def test_a_read_answers_what_it_answered_before(moved: Moved, path: str) -> None
 
 def test_hundreds_of_secrets_people_and_rights_are_as_they_were(moved: Moved) -> None:
     for path in moved.many:
-        before, after = moved.before[path], moved.root.read(path).ok(200).data
+        before, after = moved.before[path], without_unknown_authors(moved.root.read(path).ok(200).data)
         assert {name: after.get(name) for name in before} == before, path
 
 
