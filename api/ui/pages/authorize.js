@@ -8,6 +8,7 @@ import {homeOf, namespace, session} from "../base/session.js";
 
 const PAGE = /^\/ui\/vault\/(?:.+\/)?identity\/oidc\/provider\/([^/]+)\/authorize$/;
 const LOGIN_FOR = "loginFor"; // in sessionStorage: the query of the request for which this tab has asked for a new login
+const TOO_OLD = "Your login is too old for this application. Log in again.";
 const NEW_LOGIN_S = 60; // how long a login that was made for this request counts as new
 const OTHER_TABS_MS = 1000; // how long prompt=none waits for another tab's login
 
@@ -44,7 +45,8 @@ async function needsLogin(request, loginForm, reason) {
     session.leave();
     sessionStorage.setItem(LOGIN_FOR, location.search);
   }
-  return [notice("", h("p", null, reason ?? "Log in to continue to the application.")), await loginForm()];
+  const usual = hasAskedForLogin() ? TOO_OLD : "Log in to continue to the application."; // an earlier rendering may have asked
+  return [notice("", h("p", null, reason ?? usual)), await loginForm()];
 }
 
 /** The server checks the age of a new login too, because an old token can be typed into the form. */
@@ -58,9 +60,9 @@ async function authorize(request, loginForm) {
     return goBack(request, {code: (await read(endpoint("authorize"), withMaxAge(request))).code});
   } catch (refused) {
     if (!(refused instanceof Refused) || ![400, 403].includes(refused.status) || refused.approval) throw refused;
-    if (!session.token) return null; // the session has ended, and the page is already being rendered again
     const {error = refused.status === 403 ? "access_denied" : "invalid_request", error_description: description = refused.message} = refused.answer ?? {};
-    if (error === "max_age_violation") return needsLogin(request, loginForm, "Your login is too old for this application. Log in again.");
+    if (error === "max_age_violation") return needsLogin(request, loginForm, TOO_OLD);
+    if (!session.token) return null; // the session has ended, and the page is already being rendered again
     return refuse(request, error, description);
   }
 }

@@ -70,7 +70,11 @@ def test_a_member_of_a_providers_group_gets_the_policy_that_the_form_gave_it(sit
     inside.press("Save")
     inside.sees("Its members come from your identity provider")
     assert inside.driver.find_element("name", "alias_name").get_attribute("value") == "operator"
-    inside.fill(alias_name="operators")
+    inside.fill(name="renamed", alias_name="operators")
+    inside.press("Save")
+    inside.sees("Nothing was saved")
+    assert site.root.read("identity/group/name/ops").ok(200).data["alias"]["name"] == "operator"
+    inside.fill(name="ops")
     inside.press("Save")
     inside.sees("Saved.")
     open_form(site, inside)

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The OIDC provider's page, as an application built on openid-client meets it: prompt, max_age and refusals."""
+import time
 from collections.abc import Iterator
 from urllib.parse import urlencode
 
@@ -121,6 +122,19 @@ def test_logging_out_reaches_a_tab_that_an_application_made_log_in_again(site: N
     wait_for("it has no token", lambda: ann.driver.execute_script("return !sessionStorage.getItem('token')"))
     ann.driver.close()
     ann.driver.switch_to.window(first)
+
+
+def test_a_new_tab_whose_borrowed_login_is_too_old_always_shows_the_form(site: Node, ann: Browser, application: str) -> None:
+    ann.open(f"{site.address}/ui/")
+    ann.sees("Log out")
+    first = ann.driver.current_window_handle
+    time.sleep(3.5)  # the age of a login is counted in whole seconds
+    for _ in range(6):  # the tab renders twice, in either order
+        ann.driver.switch_to.new_window("tab")
+        begin(ann, application, max_age=1)
+        ann.sees("Your login is too old for this application")
+        ann.driver.close()
+        ann.driver.switch_to.window(first)
 
 
 def test_refusals_go_back_to_the_application(ann: Browser, application: str) -> None:

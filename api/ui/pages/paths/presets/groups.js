@@ -47,10 +47,12 @@ export const NEW_GROUP = {
 export const GROUP = {
   ...COMMON, what: ({record}) => `the group ${record.name}`, deletion: "Its members lose the policies that they have through it.",
   omitted: ({record}) => (record ? ["id", "type", ...isExternal(record) ? MEMBERS : ALIAS] : ALIAS),
-  /** The alias goes first, because it is the more likely to be refused. */
+  /** These are two writes. If only one succeeded, the members of one provider group would get what is meant for another. */
   async send(writeGroup, changes, stored) {
     const [group, alias] = split(changes);
+    const changesGroup = Object.keys(group).length > 0;
+    if (alias && changesGroup && stored.alias?.id) throw new Error("Nothing was saved. Change the link to the provider's group on its own, and save the other changes separately.");
+    if (changesGroup) await writeGroup(group);
     if (alias) await writeAlias(stored, alias);
-    if (Object.keys(group).length > 0) await writeGroup(group);
   },
 };
