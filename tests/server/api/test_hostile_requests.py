@@ -10,7 +10,7 @@ import tarfile
 
 import pytest
 
-from lib import settings
+from lib import leaks, settings
 from lib.holds import Hold, holdable
 from lib.process import wait_for
 from lib.raw import Raw, ask, status_of
@@ -133,6 +133,7 @@ TAKES_OUT = ("/sys/seal", "/sys/step-down", "/sys/rekey", "/sys/rotate/root", "/
 @pytest.mark.coffer_only
 @pytest.mark.exhaustive
 def test_no_field_of_any_type_is_a_fault_of_the_server(server, root):
+    leaks.allow(str(2 ** 63))  # it is sent in every field, secret or not
     wrong = []
     for path, field in list(every_field(server)):
         quick = QUICK_KEY.get(path[:8], {})
