@@ -5,6 +5,7 @@ import dataclasses
 import functools
 import itertools
 import pathlib
+import uuid
 from collections.abc import Callable
 from typing import Any
 
@@ -216,8 +217,9 @@ def aws_static_role(world: World) -> Case:
 
 def database_static_role(world: World) -> Case:
     mount = world.engine("database", "config/db", world.database_config())
-    world.postgresql.do("CREATE ROLE billing LOGIN PASSWORD 'old'")
-    return Case({"db_name": "db", "username": "billing", "rotation_period": "1h"}, {"rotation_schedule": "0 0 1 1 *"},
+    user = f"billing_{uuid.uuid4().hex[:8]}"
+    world.postgresql.do(f"CREATE ROLE {user} LOGIN PASSWORD 'old'")
+    return Case({"db_name": "db", "username": user, "rotation_period": "1h"}, {"rotation_schedule": "0 0 1 1 *"},
                 f"{mount}/static-roles/walk", linked=(ROTATION,), fixed=("username", "db_name"), secrets=("password",))
 
 
@@ -290,8 +292,8 @@ def entity_alias(world: World) -> Case:
 
 def group_alias(world: World) -> Case:
     first, second = (world.make("identity/group", "id", type="external") for _ in range(2))
-    create = {"name": "dev", "canonical_id": first, "mount_accessor": world.accessor("ldap")}
-    return Case(create, {"name": "ops", "canonical_id": second, "mount_accessor": world.accessor("github")},
+    create = {"name": f"dev-{first}", "canonical_id": first, "mount_accessor": world.accessor("ldap")}
+    return Case(create, {"name": f"ops-{second}", "canonical_id": second, "mount_accessor": world.accessor("github")},
                 f"identity/group-alias/id/{world.make('identity/group-alias', 'id', **create)}", never_empty=("canonical_id",))
 
 
