@@ -12,6 +12,10 @@
 
 #define STANDALONE_LIFE_MS 60000
 
+/* MySQL reads hundreds of rows for each SHOW, so its status is read only if it has Galera. */
+#define CLUSTER_VARIABLES                                                                                              \
+    "SHOW GLOBAL VARIABLES WHERE Variable_name LIKE 'group_replication_%' OR Variable_name = 'wsrep_on'"
+
 /* Each query returns rows of a name and a value. A server without the feature returns none, instead of an error. */
 static void read_variables(struct sql_connection *connection, const char *query, json_t *variables)
 {
@@ -34,9 +38,10 @@ bool mysql_has_peers(struct sql_connection *connection)
     if (clock_steady_ms() < connection->standalone_until_ms)
         return false;
     json_t *variables = json_object();
-    read_variables(connection, "SHOW GLOBAL STATUS LIKE 'wsrep_cluster_size'", variables);
     if (!mysql_is_mariadb(connection))
-        read_variables(connection, "SHOW GLOBAL VARIABLES LIKE 'group_replication_%'", variables);
+        read_variables(connection, CLUSTER_VARIABLES, variables);
+    if (mysql_is_mariadb(connection) || json_object_get(variables, "wsrep_on") != NULL)
+        read_variables(connection, "SHOW GLOBAL STATUS LIKE 'wsrep_cluster_size'", variables);
     long galera_size = strtol(json_str(variables, "wsrep_cluster_size", "0"), NULL, 10);
     bool has_peers = galera_size > 1 || is_multi_primary_group(variables);
     if (!has_peers && galera_size == 0) /* a Galera node may be joined at any time */

@@ -178,7 +178,6 @@ def crowded_mysql(mysql: Database) -> Iterator[Database]:
 
 def test_a_credential_does_not_make_the_database_read_all_its_users(mount: Mount, crowded_mysql: Database) -> None:
     mount.connect(crowded_mysql).role(MY_USER)
-    mount.user()  # a new connection reads the server's variables once
     before = rows_read(crowded_mysql)
     mount.user()
     assert 0 < rows_read(crowded_mysql) - before < 1500
