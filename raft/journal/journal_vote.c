@@ -14,6 +14,7 @@
 
 #define SECTOR 512
 #define MAGIC  "coffer vote 1\n"
+#define SPARE  (64 << 10) /* a whole block, whatever the file system's block size */
 
 static void encode(const struct journal_vote *vote, unsigned char ret[SECTOR])
 {
@@ -85,6 +86,22 @@ int journal_read_vote(struct journal *journal, const char *dir, struct err *err)
     return rc;
 }
 
+/*
+ * btrfs stores so small a file inline, and then needs a free block during each write to it. The file therefore holds
+ * a spare block beyond its end. That does not change its size, which earlier releases check.
+ */
+static void hold_spare(int fd)
+{
+    (void)fallocate(fd, FALLOC_FL_KEEP_SIZE, SPARE, SPARE); /* most file systems do without */
+}
+
+static int write_sector(int fd, const unsigned char sector[SECTOR])
+{
+    if (pwrite(fd, sector, SECTOR, 0) == SECTOR && fdatasync(fd) == 0)
+        return OK;
+    return errno == ENOSPC || errno == EDQUOT ? ERR_NOSPACE : ERR_IO;
+}
+
 int journal_open_vote(struct journal *journal, const char *dir, struct err *err)
 {
     char path[PATH_MAX + 8];
@@ -101,10 +118,11 @@ int journal_open_vote(struct journal *journal, const char *dir, struct err *err)
         return err_set(err, ERR_IO, "%s cannot be opened: %m", path);
     /*
      * After a failed flush it was read from the page cache, and the kernel will not try to write it again. A full disk
-     * must not keep the node from starting, though: btrfs needs room even for this write.
+     * must not keep the node from starting, though.
      */
     if (!is_new && journal_set_vote(journal, journal->vote.term, journal->vote.vote) == ERR_IO)
         return err_set(err, ERR_IO, "%s cannot be written", path);
+    hold_spare(journal->vote_fd);
     return OK;
 }
 
@@ -118,11 +136,15 @@ int journal_set_vote(struct journal *journal, uint64_t term, uint64_t vote)
     unsigned char sector[SECTOR];
     struct journal_vote next = {.id = journal->vote.id, .term = term, .vote = vote};
     encode(&next, sector);
-    if (pwrite(journal->vote_fd, sector, SECTOR, 0) != SECTOR || fdatasync(journal->vote_fd) != 0) {
-        bool is_full = errno == ENOSPC || errno == EDQUOT;
+    int rc = write_sector(journal->vote_fd, sector);
+    bool is_spare_freed = rc == ERR_NOSPACE && ftruncate(journal->vote_fd, SECTOR) == 0;
+    if (is_spare_freed)
+        rc = write_sector(journal->vote_fd, sector);
+    if (rc == OK)
+        journal->vote = next;
+    else
         log_error("raft", "cannot write the vote: %m");
-        return is_full ? ERR_NOSPACE : ERR_IO;
-    }
-    journal->vote = next;
-    return OK;
+    if (is_spare_freed)
+        hold_spare(journal->vote_fd);
+    return rc;
 }

@@ -328,6 +328,24 @@ def test_where_blocks_are_copied_on_write_a_full_disk_ends_nothing_either(nodes,
     wait_for("it writes", lambda: root.write("kv/new", x="1").status == 204)
 
 
+@pytest.mark.needs_root
+def test_a_node_on_a_full_btrfs_starts_again_and_again_after_its_reserve_is_spent(nodes, btrfs):
+    """Each start of a single node writes a new term into the vote file."""
+    node = nodes.node(data_dir=btrfs / "data")
+    node.start()
+    root = node.ready().root
+    root.write("sys/mounts/kv", type="kv").ok(204)
+    root.write("kv/a", x="1").ok(204)
+    for _ in range(3):
+        node.kill()
+        (node.data_dir / "state/reserve").unlink(missing_ok=True)
+        fill_to_the_last_block(btrfs)
+        node.start()
+        node.unseal()
+        node.wait_active()
+        assert root.read("kv/a").ok(200).data == {"x": "1"}
+
+
 def test_a_server_starts_in_a_small_address_space(nodes):
     node = nodes.node()
     node.launcher = ["prlimit", f"--as={8 << 30}"]
