@@ -16,11 +16,13 @@ import subprocess
 import sys
 import tempfile
 
-from bench import ANEW, BENCH, Bed, WORKS, say
+from bench import ANEW, Bed, WORKS, say
+from lib import released
 from lib.node import Coffer
 from sections import publish
 
 KEYS = 50
+ADDRESS_SPACE = 64 << 30  # the server then chooses maps that valgrind has room for
 WARM = 11 * KEYS  # requests before the first that counts: a write costs more once a secret has its ten versions
 
 
@@ -71,18 +73,23 @@ def thousands(counter, bed, work, options):
     return statistics.median(counts)
 
 
-def measure(options, folder):
-    small_maps = folder / "small_maps.so"
-    subprocess.run(["cc", "-shared", "-fPIC", "-o", small_maps, BENCH / "small_maps.c"], check=True)
-    launcher = ["valgrind", "--tool=callgrind", "--instr-atstart=no", f"--callgrind-out-file={folder}/callgrind"]
-    bed = Bed(Coffer, 1, folder, options.audit, launcher=launcher, env={"LD_PRELOAD": str(small_maps)})
+def column(binary, options, folder):
+    folder.mkdir(exist_ok=True)
+    launcher = ["prlimit", f"--as={ADDRESS_SPACE}", "valgrind", "--tool=callgrind", "--instr-atstart=no", f"--callgrind-out-file={folder}/callgrind"]
+    bed = Bed(Coffer, 1, folder, options.audit, binary=binary, launcher=launcher)
     try:
         counter = Counter(bed.cluster.nodes[0].process, folder)
-        rows = [f"| {work} | {thousands(counter, bed, work, options):,.1f} |" for work in options.work]
+        return [f"{thousands(counter, bed, work, options):,.1f}" for work in options.work]
     finally:
         bed.stop()
+
+
+def measure(options, folder):
+    programs = {"Coffer": None} | {released.VERSIONS[commit]: str(released.cached(commit, released.OPTIMIZED)) for commit in options.releases}
+    columns = [column(binary, options, folder / name) for name, binary in programs.items()]
     publish("instructions", [f"One node; one connection at a time; the medians of {options.batches} batches of {options.requests} requests.",
-                             "", "| request | thousands of instructions |", "|---|--:|", *rows])
+                             "Thousands of instructions per request:", "", f"| request | {' | '.join(programs)} |", "|---|" + "--:|" * len(programs),
+                             *(f"| {' | '.join(row)} |" for row in zip(options.work, *columns))])
 
 
 def arguments():
@@ -90,6 +97,7 @@ def arguments():
     parser.add_argument("--requests", type=int, default=100, help="in each batch")
     parser.add_argument("--batches", type=int, default=15, help="of each kind of request")
     parser.add_argument("--work", nargs="+", default=list(WORKS), choices=list(WORKS))
+    parser.add_argument("--releases", nargs="+", default=[], metavar="COMMIT", help="earlier releases to build and measure too")
     parser.add_argument("--audit", action="store_true", help="with an audit file")
     parser.add_argument("--keep", type=pathlib.Path, metavar="FOLDER", help="where valgrind's files are to stay")
     return parser.parse_args()
