@@ -7,6 +7,8 @@ const TOKEN = "token";
 const WRAPPING_TOKENS = "wrappingTokens";
 const LINEAGE = "lineage"; // shared by the tabs of one login, even after an application has made one of them log in again
 const LOGGED_OUT = "loggedOut"; // if set, this tab does not adopt another tab's login
+const ENDED = "endedLineages"; // in localStorage, for tabs that showed another site when the user logged out
+const ENDED_MAX = 100;
 const OF_PROVIDER = /^\/ui\/vault\/(.+)\/identity\/oidc\/provider\//;
 
 /** Returns the current namespace: "team/app", or "" at the root. It is part of the URL, so that links preserve it. */
@@ -16,6 +18,10 @@ export const namespace = () => (OF_PROVIDER.exec(location.pathname)?.[1] ?? new 
 export const homeOf = name => `/ui/${name && `?namespace=${encodeURIComponent(name).replaceAll("%2F", "/")}`}`;
 
 const ownLineage = () => sessionStorage.getItem(LINEAGE);
+
+const endedLineages = () => localStorage.getItem(ENDED)?.split(" ") ?? [];
+
+const hasMissedLogout = () => endedLineages().includes(ownLineage());
 
 const tabs = new BroadcastChannel("session");
 let awaited = null; // the ID of the offer that this tab accepts
@@ -37,6 +43,7 @@ export const session = {
   /** Forgets the token in every tab of this login. The token stays valid. */
   logOut() {
     tabs.postMessage({type: "logout", token: this.token, lineage: ownLineage()});
+    if (ownLineage()) localStorage.setItem(ENDED, [...endedLineages(), ownLineage()].slice(-ENDED_MAX).join(" "));
     forget();
   },
 
@@ -87,6 +94,9 @@ function forget() {
 
 /** Reloads the home page, so that nothing of the session stays in memory. */
 export const restart = () => location.replace(homeOf(namespace()));
+
+if (hasMissedLogout()) forget();
+addEventListener("pageshow", ({persisted}) => persisted && hasMissedLogout() && location.reload()); // the Back button
 
 tabs.onmessage = ({data: {type, id, token, lineage, entries}}) => {
   if (type === "request" && session.token) session.offer(id);

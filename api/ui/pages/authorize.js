@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The authorization endpoint of the OIDC provider (OpenID Connect Core 1.0, 3.1.2). An application sends the browser here, and
 // gets it back with a code or an error.
-import {ask, read, Refused} from "../base/api.js";
+import {ask, orElse, read, Refused} from "../base/api.js";
 import {h} from "../base/dom.js";
 import {notice} from "../base/parts.js";
 import {homeOf, namespace, session} from "../base/session.js";
@@ -9,6 +9,7 @@ import {homeOf, namespace, session} from "../base/session.js";
 const PAGE = /^\/ui\/vault\/(?:.+\/)?identity\/oidc\/provider\/([^/]+)\/authorize$/;
 const LOGIN_FOR = "loginFor"; // in sessionStorage: the query of the request for which this tab has asked for a new login
 const TOO_OLD = "Your login is too old for this application. Log in again.";
+const ELSEWHERE = "Your login is for another namespace than this application's. Log in here.";
 const NEW_LOGIN_S = 60; // how long a login that was made for this request counts as new
 const OTHER_TABS_MS = 1000; // how long prompt=none waits for another tab's login
 
@@ -45,7 +46,7 @@ async function needsLogin(request, loginForm, reason) {
     session.leave();
     sessionStorage.setItem(LOGIN_FOR, location.search);
   }
-  const usual = hasAskedForLogin() ? TOO_OLD : "Log in to continue to the application."; // an earlier rendering may have asked
+  const usual = hasAskedForLogin() && request.max_age ? TOO_OLD : "Log in to continue to the application."; // an earlier rendering may have asked
   return [notice("", h("p", null, reason ?? usual)), await loginForm()];
 }
 
@@ -53,6 +54,12 @@ async function needsLogin(request, loginForm, reason) {
 function withMaxAge(request) {
   const isTooStrict = hasAskedForLogin() && Number(request.max_age) < NEW_LOGIN_S && Number(request.max_age) > 0;
   return forcesLogin(request) || isTooStrict ? {...request, max_age: NEW_LOGIN_S} : request;
+}
+
+/** Whether the session is of another namespace than the provider, and the user has not yet been asked for a login here. */
+async function isFromElsewhere() {
+  const own = !hasAskedForLogin() && await orElse(null, ask("GET", "auth/token/lookup-self", {within: "", isOptional: true}));
+  return Boolean(own) && (own.data.namespace_path ?? "").replace(/\/$/, "") !== namespace();
 }
 
 async function authorize(request, loginForm) {
@@ -63,6 +70,7 @@ async function authorize(request, loginForm) {
     const {error = refused.status === 403 ? "access_denied" : "invalid_request", error_description: description = refused.message} = refused.answer ?? {};
     if (error === "max_age_violation") return needsLogin(request, loginForm, TOO_OLD);
     if (!session.token) return null; // the session has ended, and the page is already being rendered again
+    if (error === "access_denied" && await isFromElsewhere()) return needsLogin(request, loginForm, ELSEWHERE);
     return refuse(request, error, description);
   }
 }

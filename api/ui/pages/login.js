@@ -25,6 +25,8 @@ const METHODS = {
 const LABELS = {username: "User name", password: "Password", token: "Token", role: "Role", jwt: "JWT", role_id: "Role ID", secret_id: "Secret ID"};
 const OPEN = ["username", "role", "role_id"]; // what others may see
 const INVALID = "This token is not valid. It may be mistyped, expired or revoked.";
+const WRONG_PATH = "Check the method and its path.";
+const LOCKED_OUT = `${WRONG_PATH} After too many wrong passwords, wait some minutes, or ask an administrator to unlock you.`;
 const BACK = /^\/ui\/vault\/auth\/(.+)\/oidc\/callback$/; // as in Vault, so that roles allow it already
 const BEGUN = "begun"; // the state of a login that has gone to a provider
 const HERE = "here"; // the page that it began on
@@ -80,7 +82,7 @@ const moveTo = name => history.replaceState(null, "", homeOf(name) + location.ha
 
 async function providerUrl(mount, role) {
   const redirect = `${location.origin}/ui/vault/auth/${mount}/oidc/callback`;
-  const {data} = await anonymous(`auth/${mount}/oidc/auth_url`, {role, redirect_uri: redirect}).catch(refusedLogin("Check the method and its path."));
+  const {data} = await anonymous(`auth/${mount}/oidc/auth_url`, {role, redirect_uri: redirect}).catch(refusedLogin(WRONG_PATH));
   if (!data.auth_url) throw new Error(`The server returned no login URL. Does the role allow ${redirect}?`);
   if (data.user_code) throw new Error("This role is for the command line: its callback_mode is device. Choose another role.");
   return data.auth_url;
@@ -132,7 +134,7 @@ async function enterWithToken(token) {
 async function enter(type, mount, given) {
   const method = METHODS[type];
   if (type === "oidc") await visitProvider(mount, given);
-  else if (method.request) await begin(await anonymous(...method.request(mount, given)).catch(refusedLogin("Check the method and its path.")));
+  else if (method.request) await begin(await anonymous(...method.request(mount, given)).catch(refusedLogin(method.request === password ? LOCKED_OUT : WRONG_PATH)));
   else await enterWithToken(given.token.trim());
   localStorage.setItem(LAST_METHOD, `${type} ${mount}`);
 }

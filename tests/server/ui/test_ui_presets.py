@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The generated forms take their facts from the route tables, and their presets guard against the usual mistakes."""
+import json
 import re
 from collections.abc import Iterator
 from pathlib import Path
@@ -152,6 +153,30 @@ def test_an_emptied_ttl_of_a_mount_becomes_the_servers_default(site: Node, insid
     inside.press("Save")
     inside.sees("Saved.")
     assert site.root.read("sys/mounts/pki/tune").data["default_lease_ttl"] == 32 * 86400
+
+
+@pytest.mark.usefixtures("fields")
+def test_an_option_that_is_removed_from_a_mounts_form_is_removed_from_the_mount(site: Node, inside: Browser) -> None:
+    site.root.write("sys/mounts/ssh/tune", options={"a": "1", "b": "2"}).ok()
+    visit(inside, "#/mount/ssh/")
+    inside.unfold("More settings")
+    inside.fill(options="b=2")
+    inside.press("Save")
+    inside.sees("Saved.")
+    assert site.root.read("sys/mounts/ssh/tune").data["options"] == {"b": "2"}
+
+
+@pytest.mark.usefixtures("fields")
+def test_a_login_methods_form_shows_its_lockout_as_it_can_be_written(site: Node, inside: Browser) -> None:
+    site.root.write("sys/auth/userpass/tune", user_lockout_config={"lockout_threshold": "3", "lockout_duration": "1m"}).ok()
+    visit(inside, "#/mount/auth/userpass/")
+    inside.unfold("More settings")
+    shown = json.loads(inside.driver.find_element("name", "user_lockout_config").get_attribute("value"))
+    inside.fill(user_lockout_config=json.dumps(shown | {"lockout_threshold": shown["lockout_threshold"] + 1}))
+    inside.press("Save")
+    inside.sees("Saved.")
+    stored = site.root.read("sys/auth/userpass/tune").data
+    assert (stored["user_lockout_threshold"], stored["user_lockout_duration"]) == (4, 60)
 
 
 def test_the_issuer_of_a_provider_is_shown_as_it_can_be_written(site: Node, inside: Browser) -> None:

@@ -124,6 +124,37 @@ def test_logging_out_reaches_a_tab_that_an_application_made_log_in_again(site: N
     ann.driver.switch_to.window(first)
 
 
+def test_logging_out_reaches_a_tab_that_shows_the_application(site: Node, ann: Browser, application: str) -> None:
+    first = ann.driver.current_window_handle
+    ann.open(f"{site.address}/ui/")
+    ann.sees("Log out")
+    ann.driver.switch_to.new_window("tab")
+    second = ann.driver.current_window_handle
+    begin(ann, application)
+    ann.sees("Welcome, ")
+    ann.driver.switch_to.window(first)
+    ann.press("Log out")
+    ann.sees("Log in to Coffer")
+    ann.driver.switch_to.window(second)
+    begin(ann, application)
+    log_in(ann, "Log in to continue to the application")
+    begin(ann, application)
+    ann.sees("Welcome, ")
+    ann.driver.close()
+    ann.driver.switch_to.window(first)
+
+
+def test_a_session_of_another_namespace_leads_to_the_form(site: Node, browser: Browser, application: str, unique: str) -> None:
+    site.root.write(f"sys/namespaces/{unique}").ok()
+    token = site.root.within(unique).write("auth/token/create", policies=["default"]).ok(200).auth["client_token"]
+    browser.open(f"{site.address}/ui/?namespace={unique}")
+    browser.driver.execute_script("sessionStorage.setItem('token', arguments[0])", token)
+    begin(browser, application, prompt="none")
+    browser.sees("got: login_required")
+    begin(browser, application)
+    log_in(browser, "Your login is for another namespace")
+
+
 def test_a_new_tab_whose_borrowed_login_is_too_old_always_shows_the_form(site: Node, ann: Browser, application: str) -> None:
     ann.open(f"{site.address}/ui/")
     ann.sees("Log out")
