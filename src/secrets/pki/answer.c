@@ -37,8 +37,9 @@ static void make_der(json_t *data)
     {
         if (json_is_string(value) && strncmp(json_string_value(value), "-----BEGIN ", 11) == 0)
             json_object_set_new(data, name, der_of(json_string_value(value)));
-        json_array_foreach(value, i, one)
-            json_array_set_new(value, i, der_of(json_string_value(one)));
+        else
+            json_array_foreach(value, i, one)
+                json_array_set_new(value, i, der_of(json_string_value(one)));
     }
 }
 

@@ -919,3 +919,11 @@ def test_a_certificate_that_cannot_be_signed_is_neither_returned_nor_stored(root
     path = new_role(root, pki, issuer_ref=issuer, use_pss=True, signature_bits=512)
     root.write(path, common_name="a.example.com").refused(500, "unable to sign certificate")
     assert root.list(f"{pki}/certs").ok(200).data["keys"] == stored
+
+
+def test_the_format_der_has_the_certificates_and_key_in_base64(root, pki):
+    data = root.write(new_role(root, pki), common_name="a.example.com", format="der").ok(200).data
+    leaf, issuer, *chain = (x509.load_der_x509_certificate(base64.b64decode(one)) for one in (data["certificate"], data["issuing_ca"], *data["ca_chain"]))
+    leaf.verify_directly_issued_by(issuer)
+    assert chain == [issuer]
+    assert serialization.load_der_private_key(base64.b64decode(data["private_key"]), None).public_key() == leaf.public_key()
