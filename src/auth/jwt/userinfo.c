@@ -16,6 +16,8 @@
  */
 static void decode_stray_bytes(const struct buf *body, struct buf *ret_text)
 {
+    if (body->len == 0)
+        return;
     const char *at = (const char *)body->data, *end = at + body->len;
     while (at < end) {
         const char *next = at;
