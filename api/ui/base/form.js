@@ -124,7 +124,7 @@ const capitalized = what => what.replace(/^the /, "The ");
 const taken = (what, href) => Object.assign(new Error(`${capitalized(what)} already exists. Nothing was changed.`), {link: href && ["Open it", href]});
 
 /** true or false; undefined where the token may not find out. */
-async function exists(path) {
+export async function exists(path) {
   try {
     return await read(path) !== null;
   } catch (error) {
@@ -137,11 +137,10 @@ async function exists(path) {
   return !all || all.some(one => one.toLowerCase() === name.toLowerCase()) ? undefined : false; // some names ignore case
 }
 
-/** Throws if there is something at the path. Who may overwrite it but not see it is asked. */
-async function refuseExisting(what, path, href) {
-  const isThere = await exists(path);
+/** Throws if the record exists. Who may overwrite it but not see it is asked. isThere: as exists() returns it. */
+async function refuseExisting(what, isThere, writePath, href) {
   if (isThere) throw taken(what, href);
-  if (isThere === undefined && await may(`update ${path}`))
+  if (isThere === undefined && await may(`update ${writePath}`))
     await sure(`Overwrite ${what}, if it exists?`, {about: "Your policies do not let you see whether it does.", verb: "Save anyway"});
 }
 
@@ -151,11 +150,12 @@ const withoutEmpty = values => Object.fromEntries(Object.entries(values).filter(
  * A form for something new. All of these are functions of the values: what, its name in a sentence ("the role web"); path, where
  * it is read and written; body, by default all that is filled in but `name`; send, instead of writing the body to the path; href,
  * its page; done, by default going there. checksItself: the server refuses an existing name, by itself or by check-and-set.
+ * isThere: whether the name is taken, where a read of the path does not tell.
  * Success is announced, because the next page may be one that the token may not see: "The role web was `participle`."
  */
-export function createForm({what, path, body = ({name, ...rest}) => rest, send, href, done = values => go(href(values)), checksItself, participle = "saved", ...options}) {
+export function createForm({what, path, body = ({name, ...rest}) => rest, send, href, done = values => go(href(values)), checksItself, isThere = values => exists(path(values)), participle = "saved", ...options}) {
   return form({verb: "Create", ...options, async submit(values) {
-    if (!checksItself) await refuseExisting(what(values), path(values), href?.(values));
+    if (!checksItself) await refuseExisting(what(values), await isThere(values), path(values), href?.(values));
     const answer = await (send ? send(values) : write(path(values), withoutEmpty(body(values)))).catch(error => {
       throw isLostRace(error) ? taken(what(values), href?.(values)) : error;
     });

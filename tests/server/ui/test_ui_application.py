@@ -112,6 +112,27 @@ def test_a_mistake_in_the_form_creates_and_overwrites_nothing(team: Production, 
     assert team.admin.read("auth/approle/role/taken").status == 404 and team.admin.read("sys/policies/acl/approle-taken").data["policy"] == theirs
 
 
+def test_a_save_that_is_refused_halfway_says_and_shows_what_was_saved(team: Production, admin: Browser) -> None:
+    admin.fill(name="half", secrets="secret/shop/web")
+    admin.press("Create")
+    admin.sees("Run it")
+    team.admin.write("sys/policies/acl/forbidden", policy=rules({"a": "read"})).ok()
+    limit = 'path "auth/approle/role/half" {\n capabilities = ["read", "update"]\n denied_parameters = {"token_policies" = []}\n}'
+    team.admin.write("sys/policies/acl/limited", policy=rules({"*": "create read update list"}) + limit).ok()
+    token = team.root.within(NAMESPACE).write("auth/token/create", policies=["limited"]).ok(200).auth["client_token"]
+    admin.driver.execute_script("sessionStorage.setItem('token', arguments[0])", token)
+    visit(admin, "#/people/application/approle/half")
+    admin.fill(secrets="secret/shop/other")
+    admin.fill_labelled("forbidden", " ")
+    admin.press("Save")
+    admin.sees("The secrets were saved, but saving the other policies failed: permission denied")
+    admin.sees("-secret=secret/shop/other")
+    admin.fill(secrets="secret/shop/web")
+    admin.press("Save")
+    admin.sees("-secret=secret/shop/web")
+    assert team.admin.read("auth/approle/role/half").data["token_policies"] == ["approle-half"]
+
+
 def test_a_policy_that_was_changed_by_hand_is_no_longer_written_by_the_form(team: Production, admin: Browser) -> None:
     path = "sys/policies/acl/approle-mail"
     admin.fill(name="mail", secrets="secret/common/")

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Every failed login leads back to the form, and a provider's group gets its policies."""
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
 import pytest
 
@@ -94,6 +94,21 @@ def test_a_group_whose_alias_is_taken_says_so_and_can_be_linked_afterwards(site:
     inside.press("Save")
     inside.sees("Saved.")
     assert site.root.read("identity/group/name/second").data["alias"]["name"] == "free"
+
+
+@pytest.mark.parametrize("may_see", ["identity/group/id/*", "identity/group/name/*", "nothing"])
+def test_a_new_group_overwrites_none_unasked_whatever_its_maker_may_see(site: Node, tab: Browser, enters: Callable[[str, str], str], may_see: str) -> None:
+    site.root.write("identity/group", name="payments", policies=["ops"]).ok()
+    enters("grouper", rules({"identity/group": "create update", may_see: "read list"}))
+    visit(tab, "#/people/group/")
+    tab.fill(name="Payments")
+    tab.press("Save")
+    if may_see == "nothing":
+        tab.confirm("Cancel", "Overwrite the group Payments, if it exists?")
+    else:
+        tab.sees("The group Payments already exists")
+    group = site.root.read("identity/group/name/payments").data
+    assert (group["name"], group["policies"]) == ("payments", ["ops"])
 
 
 @pytest.mark.usefixtures("sso")

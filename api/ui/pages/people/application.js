@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // The page of one application: an AppRole role, a policy for its secrets, and the command that runs it.
 import {attempt, dataAt, remove, write} from "../../base/api.js";
-import {h, link} from "../../base/dom.js";
-import {createForm, deletion, editForm} from "../../base/form.js";
+import {again, h, link} from "../../base/dom.js";
+import {createForm, deletion, editForm, saved} from "../../base/form.js";
 import {hiddenValues} from "../../base/hidden.js";
 import {lines, policyChoices, select, text} from "../../base/inputs.js";
+import {announce} from "../../base/messages.js";
 import {action, button, copier, download, head, incomplete, panel} from "../../base/parts.js";
 import {namespace} from "../../base/session.js";
 import {shellLine} from "../../base/shell.js";
@@ -104,13 +105,23 @@ async function load(app) {
   return {role, policy, secrets, policies: all.filter(one => !secrets || one !== app.policy)};
 }
 
+/** Secrets and policies are two writes. If only the first succeeds, this resolves to the error of the second. */
 async function save(app, {secrets, policies}, theirs, hasOwnPolicy) {
   if (hasOwnPolicy !== Boolean(theirs.secrets)) throw new Error(`Somebody else has changed the policy ${app.policy}. Nothing was saved: reload the page.`);
   if (secrets) {
     const {expiration, cas_required, version} = theirs.policy; // a write resets the fields that it omits
     await write(app.policyPath, {policy: await policyFor(secrets), cas_required, cas: version, ...(expiration && {expiration})});
   }
-  if (policies) await write(app.path, {token_policies: hasOwnPolicy ? [app.policy, ...policies] : policies});
+  return policies && write(app.path, {token_policies: hasOwnPolicy ? [app.policy, ...policies] : policies}).then(() => null, error => {
+    if (!secrets) throw error;
+    return error;
+  });
+}
+
+function reportSave(error) {
+  if (!error) return saved();
+  announce("bad", `The secrets were saved, but saving the other policies failed: ${error.message}`);
+  return again();
 }
 
 async function editPage(app) {
@@ -120,7 +131,7 @@ async function editPage(app) {
   const drop = deletion({what, path, record: record.role, href: link("people", "applications"), dependent: hasOwnPolicy && {path: app.policyPath, record: record.policy},
     about: `It cannot log in any more.${hasOwnPolicy ? ` Its policy ${app.policy} is deleted too.` : ""}`});
   return [head(name, {trail: TRAIL, actions: drop, about: `Logs in at ${app.mount}`}), await runPanel(app, record, secretIds), secretIds, editForm({
-    what, path, record, load: () => load(app), save: (changes, theirs) => save(app, changes, theirs, hasOwnPolicy), fields: await inputs(record, app.policy), canRecreate: false,
+    what, path, record, load: () => load(app), save: (changes, theirs) => save(app, changes, theirs, hasOwnPolicy), done: reportSave, fields: await inputs(record, app.policy), canRecreate: false,
     actions: action("All options", link("paths", `auth/${app.mount}`, {at: "/role/{role_name}", role_name: name}), {kind: "quiet"}),
   })];
 }

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Presets for groups. An external group's alias is a record of its own, but is edited in the group's form.
-import {write} from "../../../base/api.js";
+import {attempt, described, write} from "../../../base/api.js";
 import {go, link} from "../../../base/dom.js";
+import {exists} from "../../../base/form.js";
 import {announce} from "../../../base/messages.js";
 
 const MEMBERS = ["member_entity_ids", "member_group_ids"], ALIAS = ["alias_mount_accessor", "alias_name"];
@@ -28,10 +29,16 @@ const split = ({alias_name: name, alias_mount_accessor: accessor, ...group}) => 
 
 const writeAlias = ({id, alias: stored}, alias) => (stored?.id ? write(`identity/group-alias/id/${stored.id}`, alias) : write("identity/group-alias", {...alias, canonical_id: id}));
 
+/** A write with an existing name changes that group. These pages need only the paths by ID, so their list is asked first. */
+async function isTaken({name}) {
+  const {value: groups} = await attempt(described("identity/group/id"));
+  return groups ? Object.values(groups).some(group => group.name.toLowerCase() === name.toLowerCase()) : exists(`identity/group/name/${name}`);
+}
+
 export const NEW_GROUP = {
   ...COMMON, title: "New group", omitted: () => ["id"],
   creation: {
-    what: ({name}) => `the group ${name}`, path: ({name}) => `identity/group/name/${name}`, href: undefined,
+    what: ({name}) => `the group ${name}`, isThere: isTaken, href: undefined,
     done: (_, answer) => go(link("people", answer ? `group/${answer.data.id}` : "groups")), // no answer means that an existing group was overwritten, with the user's confirmation
   },
   /** If the alias is refused, the group exists nevertheless, and the user can try again on its page. */
@@ -50,9 +57,7 @@ export const GROUP = {
   /** These are two writes. If only one succeeded, the members of one provider group would get what is meant for another. */
   async send(writeGroup, changes, stored) {
     const [group, alias] = split(changes);
-    const changesGroup = Object.keys(group).length > 0;
-    if (alias && changesGroup && stored.alias?.id) throw new Error("Nothing was saved. Change the link to the provider's group on its own, and save the other changes separately.");
-    if (changesGroup) await writeGroup(group);
-    if (alias) await writeAlias(stored, alias);
+    if (alias && Object.keys(group).length > 0) throw new Error("Nothing was saved. Change the link to the provider's group on its own, and save the other changes separately.");
+    await (alias ? writeAlias(stored, alias) : writeGroup(group));
   },
 };
