@@ -28,6 +28,7 @@ TLSCertificateFile {certificate}
 TLSCertificateKeyFile {key}
 TLSCACertificateFile {ca}
 {tls_versions}
+TLSVerifyClient {verify_client}
 sizelimit {limit}
 database mdb
 suffix "{base}"
@@ -56,14 +57,14 @@ def entry(dn, kind, **attributes):
 class Slapd:
     """people: names. groups: {name: names of people}. only_tls: the one version that it speaks, "1.2" or "1.3"."""
 
-    def __init__(self, authority, people, groups, limit="unlimited", only_tls=None):
+    def __init__(self, authority, people, groups, limit="unlimited", only_tls=None, verify_client="never"):
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="coffer-slapd-"))
         self.port, self.tls_port = settings.free_port(), settings.free_port()
         certificate, key = authority.issue("slapd")
         (self.folder / "data").mkdir()
         (self.folder / "slapd.conf").write_text(CONFIG.format(
             folder=self.folder, certificate=certificate, key=key, ca=authority.ca_file, base=BASE, service=SERVICE,
-            password=PASSWORD, limit=limit, tls_versions=GNUTLS_ONLY.format(only_tls) if only_tls and has_gnutls() else ""))
+            password=PASSWORD, limit=limit, verify_client=verify_client, tls_versions=GNUTLS_ONLY.format(only_tls) if only_tls and has_gnutls() else ""))
         (self.folder / "openssl.cnf").write_text(OPENSSL_ONLY.format(only_tls) if only_tls else "")
         text = entry(BASE, "dcObject organization", dc="example", o="Example")
         text += "".join(entry(f"ou={name},{BASE}", "organizationalUnit", ou=name) for name in ("People", "Groups"))

@@ -9,6 +9,7 @@
 #include <sys/time.h>
 #include <unistd.h>
 
+#include "auth/ldap/gnutls.h"
 #include "auth/ldap/tls_version.h"
 #include "base/buf.h"
 #include "base/file.h"
@@ -138,11 +139,11 @@ static int set_pem(LDAP *ldap, int option, const char *pem, int *ret_fd, struct 
     return lib.ldap_set_option(ldap, option, path) == LDAP_OPT_SUCCESS ? OK : say_unusable(err);
 }
 
-/* All of them, or there is no connection: without `certificate` it would believe whomever the system does. */
-static int read_pems(LDAP *ldap, const json_t *config, struct err *err)
+/* The first n, or there is no connection: without `certificate` it would believe whomever the system does. */
+static int read_pems(LDAP *ldap, const json_t *config, size_t n, struct err *err)
 {
     int fds[N_PEMS] = {-1, -1, -1}, as_client = 0, rc = OK;
-    for (size_t i = 0; rc == OK && i < N_PEMS; i++) {
+    for (size_t i = 0; rc == OK && i < n; i++) {
         const char *pem = json_str(config, pems[i].name, "");
         if (pem[0] != '\0')
             rc = set_pem(ldap, pems[i].option, pem, &fds[i], err);
@@ -171,19 +172,22 @@ static int set_limit(LDAP *ldap, int option, const void *value, struct err *err)
                : err_set(err, ERR_INVALID, "this libldap cannot limit the TLS version: set tls_max_version to tls13");
 }
 
-static int limit_tls_version(LDAP *ldap, int max, struct err *err)
+static int set_other_tls(LDAP *ldap, const json_t *config, struct err *err)
 {
-    const int protocol = LDAP_OPT_X_TLS_PROTOCOL_TLS1_0 + max;
-    tls_connect_callback *callback;
-    const void *arg;
-    if (max == TLS_NEWEST)
-        return OK;
-    if (!has_gnutls(ldap))
-        return set_limit(ldap, LDAP_OPT_X_TLS_PROTOCOL_MAX, &protocol, err);
-    int rc = tls_version_gnutls_limit(max, &callback, &arg, err);
+    const int max = tls_version_max(config), protocol = LDAP_OPT_X_TLS_PROTOCOL_TLS1_0 + max;
+    int rc = max < TLS_NEWEST ? set_limit(ldap, LDAP_OPT_X_TLS_PROTOCOL_MAX, &protocol, err) : OK;
+    return rc == OK ? read_pems(ldap, config, N_PEMS, err) : rc;
+}
+
+/* libldap gets only `certificate`; the callback sets the rest. */
+static int set_gnutls(LDAP *ldap, const json_t *config, struct err *err)
+{
+    int rc = ldap_gnutls_load(err);
     if (rc == OK)
-        rc = set_limit(ldap, LDAP_OPT_X_TLS_CONNECT_CB, __extension__(const void *) callback, err);
-    return rc == OK ? set_limit(ldap, LDAP_OPT_X_TLS_CONNECT_ARG, arg, err) : rc;
+        rc = set_limit(ldap, LDAP_OPT_X_TLS_CONNECT_CB, __extension__(const void *) ldap_gnutls_configure, err);
+    if (rc == OK)
+        rc = set_limit(ldap, LDAP_OPT_X_TLS_CONNECT_ARG, config, err);
+    return rc == OK ? read_pems(ldap, config, 1, err) : rc;
 }
 
 static int set_tls(LDAP *ldap, const json_t *config, struct err *err)
@@ -195,8 +199,7 @@ static int set_tls(LDAP *ldap, const json_t *config, struct err *err)
         lib.ldap_set_option(ldap, LDAP_OPT_X_TLS_CACERTFILE, trust_file());
     if (lib.ldap_set_option(ldap, LDAP_OPT_X_TLS_REQUIRE_CERT, &check) != LDAP_OPT_SUCCESS)
         return say_unusable(err);
-    int rc = limit_tls_version(ldap, tls_version_max(config), err);
-    return rc == OK ? read_pems(ldap, config, err) : rc;
+    return has_gnutls(ldap) ? set_gnutls(ldap, config, err) : set_other_tls(ldap, config, err);
 }
 
 static int deref_of(const char *word)
@@ -359,7 +362,7 @@ static int open_one(struct host_access host, const json_t *config, const char *u
         return err_set(err, ERR_INVALID, "%s is not a URL of an LDAP server", url);
     bool has_tls = is_ldaps || json_flag(config, "starttls", false);
     int rc = set_options(ldap, config) ? OK : err_set(err, ERR_INTERNAL, "libldap refuses an option");
-    if (!host_lends(host, HOST_ENVIRONMENT))
+    if (!host_lends(host, HOST_ENVIRONMENT) || json_str(config, "client_tls_cert", "")[0] != '\0')
         forget_client_certificate(ldap);
     if (rc == OK && has_tls)
         rc = set_tls(ldap, config, err);

@@ -4,10 +4,7 @@
 #define COFFER_AUTH_LDAP_TLS_VERSION_H
 
 #include <jansson.h>
-#include <ldap.h>
 #include <stdbool.h>
-
-#include "base/err.h"
 
 #define TLS_NEWEST 3
 
@@ -20,14 +17,5 @@
 int tls_version_max(const json_t *config);
 /* `negotiated` is the version as libldap names it ("TLS1.2" or "TLSv1.2"), or NULL. */
 bool tls_version_is_allowed(const json_t *config, const char *negotiated);
-
-/*
- * With GnuTLS, libldap ignores LDAP_OPT_X_TLS_PROTOCOL_MAX, and leaks memory with each LDAP_OPT_X_TLS_CIPHER_SUITE. So
- * a callback sets the limit on the session. The function returns the values for LDAP_OPT_X_TLS_CONNECT_CB and
- * LDAP_OPT_X_TLS_CONNECT_ARG.
- */
-typedef int tls_connect_callback(LDAP *ldap, void *session, void *context, void *arg);
-int tls_version_gnutls_limit(int max, tls_connect_callback **ret_callback, const void **ret_arg,
-                             struct err *err) MUST_CHECK;
 
 #endif

@@ -272,6 +272,22 @@ def test_certificates_that_are_none_are_refused_before_somebody_logs_in(authorit
     root.write(f"{mount}/config", certificate=ca, client_tls_cert=certificate, client_tls_key=key).ok(204)
 
 
+@pytest.mark.parametrize("version", ["tls12", "tls13"])
+def test_a_directory_that_demands_a_client_certificate_gets_the_configured_one(authority, server, root, mount, version):
+    """Under LeakSanitizer, this also shows that no connection leaks the key."""
+    directory = Slapd(authority, ["ann"], {}, verify_client="demand")
+    certificate, key = (path.read_text() for path in authority.issue("client"))
+    try:
+        for way in ({"url": directory.tls_url}, {"url": directory.url, "starttls": True}):
+            config = {**settings_for(directory), **way, "certificate": authority.ca_file.read_text(), "tls_max_version": version}
+            root.write(f"{mount}/config", **config, client_tls_cert=certificate, client_tls_key=key).ok(204)
+            login(server, mount, "ann").ok(200)
+            root.write(f"{mount}/config", client_tls_cert="", client_tls_key="").ok(200, 204)
+            assert login(server, mount, "ann").status >= 400
+    finally:
+        directory.close()
+
+
 def test_the_directory_s_certificate_may_be_of_any_of_several_authorities(server, root, mount, directory, tmp_path):
     several = Authority(tmp_path).ca_file.read_text() + server.authority.ca_file.read_text()
     root.write(f"{mount}/config", url=directory.tls_url, certificate=several).ok(204)
