@@ -5,10 +5,10 @@ import {again} from "./dom.js";
 
 const TOKEN = "token";
 const WRAPPING_TOKENS = "wrappingTokens";
-const LINEAGE = "lineage"; // shared by the tabs of one login, even after an application has made one of them log in again
 const LOGGED_OUT = "loggedOut"; // if set, this tab does not adopt another tab's login
-const ENDED = "endedLineages"; // in localStorage, for tabs that showed another site when the user logged out
-const ENDED_MAX = 100;
+// Each logout gets a random ID, in localStorage. A tab keeps the ID that it saw at its login in sessionStorage, and so
+// notices a logout that happened while it showed another site.
+const LAST_LOGOUT = "lastLogout";
 const OF_PROVIDER = /^\/ui\/vault\/(.+)\/identity\/oidc\/provider\//;
 
 /** Returns the current namespace: "team/app", or "" at the root. It is part of the URL, so that links preserve it. */
@@ -17,11 +17,9 @@ export const namespace = () => (OF_PROVIDER.exec(location.pathname)?.[1] ?? new 
 /** Returns the URL of a namespace's home page. Following it reloads the UI, which drops all state of the previous namespace. */
 export const homeOf = name => `/ui/${name && `?namespace=${encodeURIComponent(name).replaceAll("%2F", "/")}`}`;
 
-const ownLineage = () => sessionStorage.getItem(LINEAGE);
+const lastLogout = () => localStorage.getItem(LAST_LOGOUT) ?? "";
 
-const endedLineages = () => localStorage.getItem(ENDED)?.split(" ") ?? [];
-
-const hasMissedLogout = () => endedLineages().includes(ownLineage());
+const hasMissedLogout = () => ![null, lastLogout()].includes(sessionStorage.getItem(LAST_LOGOUT));
 
 const tabs = new BroadcastChannel("session");
 let awaited = null; // the ID of the offer that this tab accepts
@@ -32,27 +30,25 @@ export const session = {
   get token() {
     return sessionStorage.getItem(TOKEN);
   },
-  begin(token, lineage = String(Math.random())) {
+  begin(token) {
     this.hasEnded = false;
     awaited = null;
     sessionStorage.setItem(TOKEN, token);
-    sessionStorage.setItem(LINEAGE, ownLineage() ?? lineage);
+    sessionStorage.setItem(LAST_LOGOUT, lastLogout());
   },
   end: () => sessionStorage.clear(),
 
-  /** Forgets the token in every tab of this login. The token stays valid. */
+  /** Forgets the token of every tab. The tokens stay valid. */
   logOut() {
-    tabs.postMessage({type: "logout", token: this.token, lineage: ownLineage()});
-    if (ownLineage()) localStorage.setItem(ENDED, [...endedLineages(), ownLineage()].slice(-ENDED_MAX).join(" "));
+    localStorage.setItem(LAST_LOGOUT, String(Math.random()));
+    tabs.postMessage({type: "logout"});
     forget();
   },
 
   /** Forgets the token in this tab only, and accepts no other tab's login in its place. */
   leave() {
-    const lineage = ownLineage();
     awaited = null;
     forget();
-    if (lineage) sessionStorage.setItem(LINEAGE, lineage);
   },
 
   /** Asks the other tabs for their login. */
@@ -64,7 +60,7 @@ export const session = {
 
   /** For a login in another window: this tab calls expect(id), and that window calls offer(id) with the same ID. */
   expect: id => (awaited = id),
-  offer: id => tabs.postMessage({type: "offer", id, token: session.token, lineage: ownLineage(), entries: storedEntries()}),
+  offer: id => tabs.postMessage({type: "offer", id, token: session.token, entries: storedEntries()}),
 };
 
 const storedEntries = () => Object.fromEntries(Object.entries(JSON.parse(sessionStorage.getItem(WRAPPING_TOKENS)) ?? {})
@@ -98,15 +94,15 @@ export const restart = () => location.replace(homeOf(namespace()));
 if (hasMissedLogout()) forget();
 addEventListener("pageshow", ({persisted}) => persisted && hasMissedLogout() && location.reload()); // the Back button
 
-tabs.onmessage = ({data: {type, id, token, lineage, entries}}) => {
+tabs.onmessage = ({data: {type, id, token, entries}}) => {
   if (type === "request" && session.token) session.offer(id);
   if (type === "offer" && id === awaited && !session.token) {
-    session.begin(token, lineage ?? undefined);
+    session.begin(token);
     storeEntries(entries);
     again();
   }
   if (type === "wrappingTokens" && token === session.token) storeEntries(entries);
-  if (type === "logout" && (token === session.token || (lineage && lineage === ownLineage()))) {
+  if (type === "logout" && session.token) {
     forget();
     restart();
   }

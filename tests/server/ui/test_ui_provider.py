@@ -124,24 +124,30 @@ def test_logging_out_reaches_a_tab_that_an_application_made_log_in_again(site: N
     ann.driver.switch_to.window(first)
 
 
-def test_logging_out_reaches_a_tab_that_shows_the_application(site: Node, ann: Browser, application: str) -> None:
+@pytest.mark.parametrize("shares_login", [True, False])
+def test_logging_out_reaches_a_tab_that_shows_the_application(site: Node, ann: Browser, application: str, shares_login: bool) -> None:
     first = ann.driver.current_window_handle
-    ann.open(f"{site.address}/ui/")
-    ann.sees("Log out")
+    if shares_login:
+        ann.open(f"{site.address}/ui/")
     ann.driver.switch_to.new_window("tab")
     second = ann.driver.current_window_handle
+    ann.open(f"{site.address}/ui/")
+    if not shares_login:
+        ann.fill(method="User name", username="ann", password="p")
+        ann.press("Log in")
+    ann.sees("Log out")
+    ann.driver.switch_to.window(first)
     begin(ann, application)
     ann.sees("Welcome, ")
-    ann.driver.switch_to.window(first)
+    ann.driver.switch_to.window(second)
     ann.press("Log out")
     ann.sees("Log in to Coffer")
-    ann.driver.switch_to.window(second)
+    ann.driver.close()
+    ann.driver.switch_to.window(first)
     begin(ann, application)
     log_in(ann, "Log in to continue to the application")
     begin(ann, application)
     ann.sees("Welcome, ")
-    ann.driver.close()
-    ann.driver.switch_to.window(first)
 
 
 def test_a_session_of_another_namespace_leads_to_the_form(site: Node, browser: Browser, application: str, unique: str) -> None:
