@@ -112,25 +112,33 @@ def test_a_mistake_in_the_form_creates_and_overwrites_nothing(team: Production, 
     assert team.admin.read("auth/approle/role/taken").status == 404 and team.admin.read("sys/policies/acl/approle-taken").data["policy"] == theirs
 
 
-def test_a_save_that_is_refused_halfway_says_and_shows_what_was_saved(team: Production, admin: Browser) -> None:
+def test_a_save_that_would_take_two_writes_makes_none(team: Production, admin: Browser) -> None:
+    team.admin.write("sys/policies/acl/extra", policy=rules({"a": "read"})).ok()
     admin.fill(name="half", secrets="secret/shop/web")
     admin.press("Create")
     admin.sees("Run it")
-    team.admin.write("sys/policies/acl/forbidden", policy=rules({"a": "read"})).ok()
-    limit = 'path "auth/approle/role/half" {\n capabilities = ["read", "update"]\n denied_parameters = {"token_policies" = []}\n}'
-    team.admin.write("sys/policies/acl/limited", policy=rules({"*": "create read update list"}) + limit).ok()
-    token = team.root.within(NAMESPACE).write("auth/token/create", policies=["limited"]).ok(200).auth["client_token"]
-    admin.driver.execute_script("sessionStorage.setItem('token', arguments[0])", token)
-    visit(admin, "#/people/application/approle/half")
+    paths = ("auth/approle/role/half", "sys/policies/acl/approle-half")
+    before = [team.admin.read(path).data for path in paths]
     admin.fill(secrets="secret/shop/other")
-    admin.fill_labelled("forbidden", " ")
+    admin.fill_labelled("extra", " ")
     admin.press("Save")
-    admin.sees("The secrets were saved, but saving the other policies failed: permission denied")
-    admin.sees("-secret=secret/shop/other")
+    admin.sees("Nothing was saved")
+    assert [team.admin.read(path).data for path in paths] == before
     admin.fill(secrets="secret/shop/web")
     admin.press("Save")
-    admin.sees("-secret=secret/shop/web")
-    assert team.admin.read("auth/approle/role/half").data["token_policies"] == ["approle-half"]
+    admin.sees("Saved.")
+    assert team.admin.read(paths[0]).data["token_policies"] == ["approle-half", "extra"]
+
+
+def test_creating_goes_on_if_only_the_same_policy_is_there_already(team: Production, admin: Browser) -> None:
+    """So it is after the policy's write was held and approved."""
+    for _ in range(2):
+        team.admin.delete("auth/approle/role/resumed")
+        visit(admin, "#/people/application/")
+        admin.fill(name="resumed", secrets="secret/shop/web")
+        admin.press("Create")
+        admin.sees("-secret=secret/shop/web")
+    assert team.admin.read("sys/policies/acl/approle-resumed").data["version"] == 1
 
 
 def test_a_policy_that_was_changed_by_hand_is_no_longer_written_by_the_form(team: Production, admin: Browser) -> None:

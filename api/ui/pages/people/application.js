@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // The page of one application: an AppRole role, a policy for its secrets, and the command that runs it.
 import {attempt, dataAt, remove, write} from "../../base/api.js";
-import {again, h, link} from "../../base/dom.js";
-import {createForm, deletion, editForm, saved} from "../../base/form.js";
+import {h, link} from "../../base/dom.js";
+import {createForm, deletion, editForm} from "../../base/form.js";
 import {hiddenValues} from "../../base/hidden.js";
 import {lines, policyChoices, select, text} from "../../base/inputs.js";
-import {announce} from "../../base/messages.js";
 import {action, button, copier, download, head, incomplete, panel} from "../../base/parts.js";
+import {may} from "../../base/rights.js";
 import {namespace} from "../../base/session.js";
 import {shellLine} from "../../base/shell.js";
 import {followsChanges, policyFor, secretsOf} from "./application_policy.js";
@@ -33,15 +33,23 @@ const inputs = async ({secrets, policies}, own) => [
 
 // ---- Creating ----
 
+/** Returns whether it wrote the policy. The same text is there already if an earlier attempt was held, and then approved. */
+async function createPolicy(app, policy) {
+  const {value: stored} = await may(`read ${app.policyPath}`) && await attempt(dataAt(app.policyPath));
+  if (stored?.policy === policy) return false;
+  await write(app.policyPath, {policy, cas: MUST_BE_NEW}).catch(error => {
+    throw /check-and-set/.test(error.message) ? new Error(`The policy ${app.policy} already exists. Choose another name.`) : error;
+  });
+  return true;
+}
+
 async function create(app, {secrets, policies}, needsMount) {
   if (!/^\w([\w.-]*\w)?$/.test(app.name)) throw new Error("A name has letters, digits and underscores, with dots or hyphens between them.");
   const policy = await policyFor(secrets);
   if (needsMount && (await mountsOf(["approle"])).length === 0) await write(`sys/auth/${app.mount.slice(0, -1)}`, {type: "approle"});
-  await write(app.policyPath, {policy, cas: MUST_BE_NEW}).catch(error => {
-    throw /check-and-set/.test(error.message) ? new Error(`The policy ${app.policy} already exists. Choose another name.`) : error;
-  });
+  const isOwnWrite = await createPolicy(app, policy);
   await write(app.path, {token_policies: [app.policy, ...policies], token_period: TOKEN_PERIOD}).catch(async error => {
-    if (error.status < 500 && !error.approval) await attempt(remove(app.policyPath)); // otherwise a second attempt would find the name taken
+    if (isOwnWrite && error.status < 500 && !error.approval) await attempt(remove(app.policyPath)); // otherwise a second attempt would find the name taken
     throw error;
   });
 }
@@ -105,23 +113,15 @@ async function load(app) {
   return {role, policy, secrets, policies: all.filter(one => !secrets || one !== app.policy)};
 }
 
-/** Secrets and policies are two writes. If only the first succeeds, this resolves to the error of the second. */
+/** Secrets and policies are two writes. Either can be refused or held for approval, so a save makes only one. */
 async function save(app, {secrets, policies}, theirs, hasOwnPolicy) {
   if (hasOwnPolicy !== Boolean(theirs.secrets)) throw new Error(`Somebody else has changed the policy ${app.policy}. Nothing was saved: reload the page.`);
+  if (secrets && policies) throw new Error("Nothing was saved. Change the secrets on their own, and save the other policies separately.");
   if (secrets) {
     const {expiration, cas_required, version} = theirs.policy; // a write resets the fields that it omits
     await write(app.policyPath, {policy: await policyFor(secrets), cas_required, cas: version, ...(expiration && {expiration})});
   }
-  return policies && write(app.path, {token_policies: hasOwnPolicy ? [app.policy, ...policies] : policies}).then(() => null, error => {
-    if (!secrets) throw error;
-    return error;
-  });
-}
-
-function reportSave(error) {
-  if (!error) return saved();
-  announce("bad", `The secrets were saved, but saving the other policies failed: ${error.message}`);
-  return again();
+  if (policies) await write(app.path, {token_policies: hasOwnPolicy ? [app.policy, ...policies] : policies});
 }
 
 async function editPage(app) {
@@ -131,7 +131,7 @@ async function editPage(app) {
   const drop = deletion({what, path, record: record.role, href: link("people", "applications"), dependent: hasOwnPolicy && {path: app.policyPath, record: record.policy},
     about: `It cannot log in any more.${hasOwnPolicy ? ` Its policy ${app.policy} is deleted too.` : ""}`});
   return [head(name, {trail: TRAIL, actions: drop, about: `Logs in at ${app.mount}`}), await runPanel(app, record, secretIds), secretIds, editForm({
-    what, path, record, load: () => load(app), save: (changes, theirs) => save(app, changes, theirs, hasOwnPolicy), done: reportSave, fields: await inputs(record, app.policy), canRecreate: false,
+    what, path, record, load: () => load(app), save: (changes, theirs) => save(app, changes, theirs, hasOwnPolicy), fields: await inputs(record, app.policy), canRecreate: false,
     actions: action("All options", link("paths", `auth/${app.mount}`, {at: "/role/{role_name}", role_name: name}), {kind: "quiet"}),
   })];
 }
