@@ -3,6 +3,7 @@
 
 The routes come from the OpenAPI document, and their objects from listing. The server needs the configuration RAW.
 """
+import itertools
 import json
 import re
 from collections.abc import Iterator
@@ -61,11 +62,20 @@ def flatten(value: Any, name: str) -> Iterator[tuple[str, Any]]:
         yield name, value
 
 
+def parse_record(name: str, text: str) -> Any:
+    """In kv's metadata, 0 is short for the creator or deleter of the previous version. An import does not abbreviate."""
+    record = json.loads(text)
+    versions = list(record.get("versions", {}).values()) if "/meta/" in name else []
+    for previous, version in itertools.pairwise(versions):
+        version[3:] = [previous[at] if who == 0 else who for at, who in enumerate(version[3:], 3)]
+    return record
+
+
 def stored(root: Client, folders: list[str]) -> dict[str, dict[str, Any]]:
     """Returns the members of each record. The status of automatic snapshots changes by itself."""
     names = [name for folder in folders for name in records(root, folder) if not name.startswith("core/snapshot-auto/status/")]
     texts = {name: (root.read(f"sys/raw/{name}").data or {}).get("value") for name in names}
-    return {name: dict(flatten(json.loads(text), name)) for name, text in texts.items() if text}
+    return {name: dict(flatten(parse_record(name, text), name)) for name, text in texts.items() if text}
 
 
 def folders_by_mount(root: Client) -> dict[str, list[str]]:
@@ -80,7 +90,7 @@ def differences(before: dict[str, Any] | None, after: dict[str, Any], read: dict
         old, new, member = (before or {}).get(name), after.get(name), re.split(r"[./]", name)[-1]
         is_shown = old is None and new == read.get(member)
         if old != new and not (is_shown and before is None):
-            is_reordered = isinstance(old, list) and isinstance(new, list) and sorted(old) == sorted(new)
+            is_reordered = isinstance(old, list) and isinstance(new, list) and sorted(old, key=repr) == sorted(new, key=repr)
             yield f"{'stores' if is_shown else 'reorders' if is_reordered else 'changes'} {member}", f"{name}: {old!r} became {new!r}"
 
 
