@@ -6,6 +6,7 @@ import re
 import signal
 import subprocess
 import time
+import unittest
 
 from . import settings
 from .watch import Watch
@@ -150,6 +151,8 @@ class Process:
     def find_in_memory(self, needles):
         """Which of these byte strings lie in the process's writable memory. Needs root, or the same user and no
         protection against being traced."""
+        if self.memory_kb("VmSize") > 1 << 32:
+            raise unittest.SkipTest("a sanitizer's shadow memory is too large to search")
         found = set()
         regions = re.findall(r"^([0-9a-f]+)-([0-9a-f]+) rw", pathlib.Path(f"/proc/{self.pid}/maps").read_text(), re.M)
         with open(f"/proc/{self.pid}/mem", "rb", buffering=0) as memory:

@@ -136,8 +136,6 @@ def test_the_session_is_replaced_shortly_before_its_end_and_used_while_sts_is_do
 
 @pytest.mark.needs_root
 def test_a_seal_wipes_the_session(issuer: Node, sts: VerifyingSts) -> None:
-    if issuer.process.memory_kb("VmSize") > 1 << 32:
-        pytest.skip("a sanitizer's shadow memory is too large to search")
     sts.trust(enable(issuer.root, sts))
     creds(issuer.root).ok(200)
     assert issuer.process.find_in_memory(sts.secret_keys)
