@@ -16,7 +16,7 @@ import requests
 from . import leaks, settings
 from .client import Client, NoAnswer
 from .faults import Faults
-from .process import Crashed, Process, wait_for
+from .process import BUG, Crashed, Process, wait_for
 
 SAID = "reloading certificates, log level and audit devices"  # what a node logs at SIGHUP, at "info"
 
@@ -165,8 +165,10 @@ disable_mlock = true
         full.update(env or {})
         leaks.note(token)
         leaks.note_arguments([str(arg) for arg in args])
-        return subprocess.run([binary or self.binary, *[str(arg) for arg in args]], input=stdin, env=full, text=True,
+        done = subprocess.run([binary or self.binary, *[str(arg) for arg in args]], input=stdin, env=full, text=True,
                               capture_output=True, timeout=timeout * settings.PATIENCE, check=False)
+        assert not BUG.search(done.stderr), done.stderr  # a sanitizer's exit code looks like that of a usage error
+        return done
 
     # ---- Initialising and unsealing ----
 

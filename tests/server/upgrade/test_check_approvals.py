@@ -31,6 +31,7 @@ POLICIES = {
 }
 
 
+@pytest.mark.sanitized
 def test_the_check_names_the_policies_that_the_corrections_of_approvals_affect(nodes: Any) -> None:
     node = nodes.released("0c1b5559")
     node.root.write("sys/namespaces/team").ok()

@@ -58,8 +58,8 @@ static unsigned features_of(const struct upgrade_record *policy)
     unsigned features = 0;
     if (hcl_parse(text, strlen(text), &hcl, &err) != OK)
         return 0;
-    for (const struct hcl_item *item = hcl_root(hcl)->items; item < hcl_root(hcl)->items + hcl_root(hcl)->n_items;
-         item++) {
+    for (size_t i = 0; i < hcl_root(hcl)->n_items; i++) {
+        const struct hcl_item *item = &hcl_root(hcl)->items[i];
         json_t *rule = hcl_item_json(&(struct hcl_item){.value = item->value, .body = item->body});
         features |= item->n_labels > 0 ? features_of_rule(item->labels[0] + (item->labels[0][0] == '/'), rule) : 0;
         json_decref(rule);
