@@ -30,26 +30,26 @@ if [ "${COFFER_RUN_LOCKED:-}" != "$TOP" ]; then
 fi
 
 # Each part is a function in tests/lib/parts.sh. What it needs is made by tests/lib/prepare.sh, before any part begins.
-#   level    part        needs                   title
+#   level    part        needs                         title
 PARTS="
-    quick    job         test,tour_venv          the main job, on three servers
-    quick    sim         test                    the simulation
-    quick    unit        test                    unit tests
-    quick    guards      test,guards_venv        guards
-    features lint        test,tools              linters and the type checker, on new files
-    features released    test,tools              replays of the releases
-    features server      test,tools,counterparts one server
-    features cluster     test,tools,counterparts three servers
-    features asan        asan,tools              AddressSanitizer and UBSan: units, guards and bad input
-    features corpus      asan,tools              the fuzz corpus
-    rest     sim_bugs    test,tools              the simulation finds its planted bugs
-    rest     exhaustive  test,tools,counterparts long cases and second ways
-    rest     chaos       test,tools              chaos
-    rest     asan_rest   asan,tools,counterparts AddressSanitizer and UBSan: engines and clusters
-    rest     tsan        tsan,tools,counterparts ThreadSanitizer
-    nightly  tour        release,tour_venv       the main job, with a release build
-    nightly  fuzz        fuzz,tools              fuzzing
-    nightly  fuzz_lines  fuzz,tools              the lines that the fuzz corpus executes in each parser"
+    quick    job         test,tour_venv                the main job, on three servers
+    quick    sim         test                          the simulation
+    quick    unit        test                          unit tests
+    quick    guards      test,guards_venv              guards
+    features lint        test,tools                    linters and the type checker, on new files
+    features released    test,tools                    replays of the releases
+    features server      test,tools,counterparts       one server
+    features cluster     test,tools,counterparts       three servers
+    features asan        asan,tools                    AddressSanitizer and UBSan: units, guards and bad input
+    features corpus      asan,tools                    the fuzz corpus
+    rest     sim_bugs    test,tools                    the simulation finds its planted bugs
+    rest     exhaustive  test,tools,counterparts,vault long cases and second ways
+    rest     chaos       test,tools                    chaos
+    rest     asan_rest   asan,tools,counterparts,vault AddressSanitizer and UBSan: engines and clusters
+    rest     tsan        tsan,tools,counterparts,vault ThreadSanitizer
+    nightly  tour        release,tour_venv             the main job, with a release build
+    nightly  fuzz        fuzz,tools                    fuzzing
+    nightly  fuzz_lines  fuzz,tools                    the lines that the fuzz corpus executes in each parser"
 LOGS=$TOP/build/logs
 SIM= # the simulation's process, while it runs in the background
 # shellcheck source=tests/lib/verdict.sh

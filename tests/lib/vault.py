@@ -3,6 +3,7 @@
 import os
 import pathlib
 import re
+import unittest
 
 from . import conda
 from .node import Node
@@ -15,7 +16,10 @@ class Vault(Node):
 
     @staticmethod
     def default_binary() -> str:
-        return os.environ.get("VAULT_BIN") or str(conda.install("vault") / "bin/vault")
+        try:
+            return os.environ.get("VAULT_BIN") or str(conda.install("vault") / "bin/vault")
+        except conda.Unavailable as why:
+            raise unittest.SkipTest(f"there is no Vault here: {why}") from None
 
     def config(self) -> str:
         return super().config().replace("node_id =", "performance_multiplier = 1\n  node_id =")
