@@ -273,6 +273,8 @@ static int decrypt_found(struct txn *txn, const struct found *found, struct buf 
     } while (rc == ERR_CORRUPT && txn_has_followed(txn, found->barrier, generation));
     if (rc == ERR_CORRUPT && txn->view != NULL)
         store_view_verify(txn->view, found->key); /* so that the store learns of it, if its file is the cause */
+    if (rc != OK && ret_text->len == 0)
+        buf_close(ret_text); /* callers free only what a successful read gave them */
     return rc;
 }
 

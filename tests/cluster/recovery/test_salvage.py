@@ -146,6 +146,7 @@ def test_an_older_copy_does_not_stand_in_for_a_lost_record(nodes: Any, single: N
     assert restored(nodes, snapshot, single.keys).root.read("kv/secret").status == 404
 
 
+@pytest.mark.sanitized
 def test_a_state_that_a_repair_replaced_is_kept_with_its_latest_writes(nodes: Any, snapshot: pathlib.Path) -> None:
     cluster = with_secret(nodes)
     node = cluster.standbys()[0]
