@@ -32,7 +32,7 @@ def start_cluster(world: World, election_ms: int | None) -> None:
 
 def enable_engines(world: World) -> None:
     page = "using/how-to/database-credentials"
-    world.run(commands(page, "2.", {"…": f"{databases.PASSWORD} rotation_period=1m", "shop-reader": "shop-reader,billing"}))
+    world.run(commands(page, "2.", {"…": f"{databases.PASSWORD} rotation_period=1m", "shop-*": "shop-*,billing"}))
     world.run(commands(page, "3.", {"default_ttl=1h max_ttl=24h": "default_ttl=12s max_ttl=20s"}))
     world.run(commands("using/secrets/database", "Static roles", {"24h": "20s"}))
     account = " ".join(f"{name}={value}" for name, value in world.iam.root_config().items())
