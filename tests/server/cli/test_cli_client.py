@@ -338,6 +338,8 @@ def test_no_answer_can_make_it_crash(fake, coffer, answer):
     (403, "permission denied", "read a", "coffer login"), (403, "permission denied", "token lookup", "coffer login"),
     (503, "namespace is sealed", "read a", "namespace unseal"), (404, "namespace not found", "read -ns=b a", "namespace scan"),
     (503, "locked by an administrator", "read a", "namespace unlock"),
+    (404, 'no handler for route "auth/a/role/b"', "write auth/a/role/b c=d", "auth list"),
+    (404, 'no handler for route "authors/a"', "write authors/a b=c", "secrets list"),
     (404, 'no handler for route "a"', "write a b=c", "secrets list"), (400, "role 'x' not found", "read a", None),
 ])
 def test_who_fails_is_told_what_to_do(fake, coffer, status, error, words, hint):
