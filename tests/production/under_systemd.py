@@ -67,6 +67,7 @@ def cut_the_power(machines: Datacenter) -> None:
 
 def run_a_service(desk: Host) -> None:
     """At first the service cannot verify Coffer's certificate, and fails more often than systemd's start limit."""
+    desk.run(EXPORTS + commands("using/how-to/set-up", "AppRole"))
     desk.run(EXPORTS + commands(SERVICE, "1.") + commands(SERVICE, "2.") + "export STAGE=prod\n" + commands("using/how-to/run", "4."))
     (desk.root / "etc/systemd/system/shop.service").write_text(block(SERVICE, "4.", "ini"))
     desk.run(r"""umask 022; useradd shop; mkdir /etc/shop /opt/shop; cp role-id secret-id /etc/shop; install coffer.env shop.yaml.tpl /opt/shop
