@@ -135,7 +135,7 @@ static json_t *describe_server(struct core *core, const struct cluster_member *m
                   (json_int_t)member->match_term, "last_index", (json_int_t)member->match_index, "healthy", is_healthy,
                   "stable_since", time_ago(member->stable_for_ms), "status", status_of(member), "version",
                   member->version, "node_type", member->non_voter ? "non-voter" : "voter");
-    json_object_set_new(server, "behind", json_integer((json_int_t)(last_index - member->match_index)));
+    json_object_set_new(server, "behind", json_integer((json_int_t)autopilot_behind(member, last_index)));
     json_object_set_new(server, "sealed", json_boolean(member->sealed));
     json_object_set_new(server, "non_leader", json_boolean(member->non_leader));
     if (member->handicaps & HANDICAP_SLOW)

@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "core/context/core.h"
 #include "core/engine/request.h"
+#include "core/node/cluster/autopilot.h"
 #include "core/node/cluster/discover.h"
 #include "core/node/seal/seal.h"
 #include "sys/handlers.h"
@@ -54,7 +55,7 @@ static json_t *describe_member(const struct cluster_member *member, uint64_t las
     char since[40] = "";
     json_t *server = json_pack("{s:s, s:s, s:b, s:s, s:b}", "node_id", member->node_id, "address", member->cluster_addr,
                                "leader", member->leader, "protocol_version", "3", "voter", member->voter);
-    json_object_set_new(server, "behind", json_integer((json_int_t)(last_index - member->match_index)));
+    json_object_set_new(server, "behind", json_integer((json_int_t)autopilot_behind(member, last_index)));
     json_object_set_new(server, "last_contact_ms", json_integer(member->last_contact_ms));
     json_object_set_new(server, "sealed", json_boolean(member->sealed));
     if (member->sealed_for_ms >= 0)

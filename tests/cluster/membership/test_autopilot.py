@@ -145,6 +145,13 @@ def test_the_state_tells_who_is_well_and_how_many_may_fail(cluster):
     assert told["servers"][lost.name]["stable_since"] == "0001-01-01T00:00:00Z"
 
 
+def test_the_leader_is_not_behind_itself_right_after_a_write(shared_cluster):
+    leader = shared_cluster.wait_leader().name
+    for number in range(20):
+        shared_cluster.root.write("cubbyhole/behind", number=number).ok(204)
+        assert state(shared_cluster)["servers"][leader]["behind"] == shared_cluster.members()[leader]["behind"] == 0
+
+
 def test_a_dead_server_is_taken_out_but_never_one_too_many(nodes):
     cluster = nodes.cluster(3, env={"COFFER_FAILPOINTS": "autopilot.any_threshold=error"}).ready()
     cluster.root.write(CONFIG, **AT_ONCE).ok(204)

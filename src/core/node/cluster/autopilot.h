@@ -33,6 +33,8 @@ struct autopilot_health autopilot_judge(const struct cluster_member *members, in
 bool autopilot_is_healthy(const struct cluster_member *member, const struct cluster_member *members, int n);
 /* Why it could not take over from the leader, such as "is sealed"; NULL if it could. */
 const char *autopilot_shortfall(const struct cluster_member *member, const struct cluster_member *members, int n);
+/* How many entries it lacks of the leader's log, which ends at `last_index`. */
+uint64_t autopilot_behind(const struct cluster_member *member, uint64_t last_index);
 
 /* Adds the present settings to a site's record, which the caller stores. */
 int autopilot_move_to_site(struct request *req, json_t *site) MUST_CHECK;
