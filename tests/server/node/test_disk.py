@@ -263,8 +263,7 @@ def test_on_a_disk_that_others_filled_to_the_last_block_the_reserve_is_used_and_
         answered.append(root.write(f"kv/{next(numbers) % 30}", x="z" * 20_000).status)
         return not any(path.exists() for path in reserves)
     wait_for("the reserves are given up", is_given_up, timeout=60)
-    text = node.log_file.read_text()
-    assert all(f"{path} was deleted to free disk space" in text for path in reserves)
+    wait_for("the log says so", lambda: all(f"{path} was deleted to free disk space" in node.log_file.read_text() for path in reserves))
     assert {204} <= set(answered) <= {204, 500, 503}, answered
     wait_for("it can be deleted", lambda: root.delete("kv/0").status == 204, timeout=30)
     assert root.read("kv/0").status == 404
