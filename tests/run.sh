@@ -43,10 +43,10 @@ PARTS="
     features asan        asan,tools                    AddressSanitizer and UBSan: units, guards and bad input
     features corpus      asan,tools                    the fuzz corpus
     rest     sim_bugs    test,tools                    the simulation finds its planted bugs
-    rest     exhaustive  test,tools,counterparts,vault long cases and second ways
+    rest     exhaustive  test,tools,counterparts,conda long cases and second ways
     rest     chaos       test,tools                    chaos
-    rest     asan_rest   asan,tools,counterparts,vault AddressSanitizer and UBSan: engines and clusters
-    rest     tsan        tsan,tools,counterparts,vault ThreadSanitizer
+    rest     asan_rest   asan,tools,counterparts,conda AddressSanitizer and UBSan: engines and clusters
+    rest     tsan        tsan,tools,counterparts,conda ThreadSanitizer
     nightly  tour        release,tour_venv             the main job, with a release build
     nightly  fuzz        fuzz,tools                    fuzzing
     nightly  fuzz_lines  fuzz,tools                    the lines that the fuzz corpus executes in each parser"

@@ -16,7 +16,7 @@ announce() {
 This installs:
   - Debian packages, as root. Servers among them are disabled as services. Missing here: ${missing:-none}
   - into build/: Python packages (tests/requirements.txt, 600 MB), Go modules and npm packages (tests/clients, tests/plugins), and, if
-    micromamba is there, Kubernetes, OpenTofu and actionlint from conda-forge (1 GB); for "rest", Vault too
+    micromamba is there, Kubernetes, OpenTofu and actionlint from conda-forge (1 GB); for "rest", Vault and MySQL too
   - into ~/.cache: what other clones can use again, such as the programs of earlier releases
 END
     [ -n "$missing" ] && [ -t 0 ] || return 0
@@ -40,7 +40,7 @@ download() {
         guards_venv) small_venv guards 'pytest|urllib3|requests|cryptography|hvac|joserfc|websockets|dnslib' ;;
         tour_venv) tour_venv ;;
         counterparts) sh tests/counterparts.sh ;;
-        vault) PYTHONPATH=tests python3 -m lib.conda vault ;;
+        conda) PYTHONPATH=tests python3 -m lib.conda vault mysql ;;
         esac || return 1
     done
 }
