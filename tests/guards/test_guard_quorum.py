@@ -35,8 +35,11 @@ def test_a_read_that_took_a_use_of_its_token_is_not_forwarded_again_to_the_next_
     token = child(leader.root, num_uses=5).token
     wait_for("the standby forwards", lambda: standby.root.read("cubbyhole/a").status == 200)
     cluster.wait_level()
+    before = standby.client().read("sys/leader").json["raft_applied_index"]
     with Hold(leader, "request.before_answer") as hold:
         asked = hold.catch(standby.client(token).read, "sys/mounts")
+        # Any request to the leader trips the failpoint, so that alone does not show that this one has arrived.
+        wait_for("the use is committed", lambda: standby.client().read("sys/leader").json["raft_applied_index"] > before)
         leader.kill()
     asked.result().refused(502, "may or may not have taken effect")
     assert cluster.read_after_election("cubbyhole/a").data == SECRET
