@@ -69,6 +69,10 @@ const struct upgrade_rule upgrade_server_rules[] = {
      .from = FROM_0C1B5559,
      .change = "A node remembers a missing library across restarts, in `missing-libraries.json` in its data directory. "
                "If all nodes lacked one, each restart of a standby moved the leadership to it."},
+    {.id = "leader-behind",
+     .from = UP_TO_0C1B5559,
+     .change = "In the Raft configuration and autopilot's state, the leader's own `behind` is always 0. It could be "
+               "higher just after a write."},
     {.id = "free-inodes",
      .from = UP_TO_0C1B5559,
      .change = "With fewer than 32 free inodes, a node's `disk_space` is `low`, so it refuses requests that add data "
