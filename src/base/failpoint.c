@@ -11,6 +11,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/job.h"
+
 static atomic_int hits[64]; /* one for each entry of the list, in its order */
 
 static void hold(const char *file)
@@ -43,6 +45,8 @@ static bool act(const char *action)
         hold(action + 5);
     else if (strncmp(action, "countdown:", 10) == 0)
         return count_down(action + 10);
+    else if (strncmp(action, "foreground:", 11) == 0)
+        return !job_is_calling() && act(action + 11);
     else
         return strncmp(action, "error", 5) == 0;
     return false;

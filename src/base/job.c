@@ -7,6 +7,8 @@
 #include "base/cond.h"
 #include "base/secret.h"
 
+static _Thread_local bool is_job_thread;
+
 static bool wait_ms(struct background_job *job, int64_t ms, bool ends_on_wake)
 {
     const struct timespec until = cond_deadline(ms);
@@ -25,6 +27,7 @@ static void *job_thread(void *arg)
 {
     struct background_job *job = arg;
     pthread_setname_np(pthread_self(), job->name);
+    is_job_thread = true;
     for (int64_t ms = job->delay_ms; ms != JOB_DONE && wait_ms(job, ms, true);)
         ms = job->run(job->arg);
     if (job->is_detached)
@@ -82,6 +85,11 @@ void job_stop(struct background_job *job)
 bool job_sleep(struct background_job *job, int64_t ms)
 {
     return wait_ms(job, ms, false);
+}
+
+bool job_is_calling(void)
+{
+    return is_job_thread;
 }
 
 /* ---- Exponential backoff ---- */

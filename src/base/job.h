@@ -46,6 +46,8 @@ void job_wake(struct background_job *job);
 void job_stop(struct background_job *job);
 /* Sleeps for `ms`. job_stop() ends the sleep early, but job_wake() does not. Returns false if the job is stopping. */
 bool job_sleep(struct background_job *job, int64_t ms);
+/* Whether the calling thread belongs to a job. */
+bool job_is_calling(void);
 
 /* ---- Exponential backoff ---- */
 

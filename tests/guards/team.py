@@ -17,7 +17,8 @@ SECRET = {"password": "canary-4f1c"}
 HOUR = 3600
 FAILPOINTS = holdable("aws.before_activate", "aws.before_intent", "entity_sweep.before_page", "expiry.before_tokens", "expiry.before_walk",
                       "lease.before_commit_active", "realm.amid_wipe", "request.after_commit", "revoke.before", "wrap.before_keep")
-FAILPOINTS["COFFER_FAILPOINTS"] += ",txn.access=countdown:txn.access,txn.write=countdown:txn.write"
+# In the foreground only, or a periodic job could take a failure that was meant for the request.
+FAILPOINTS["COFFER_FAILPOINTS"] += ",txn.access=foreground:countdown:txn.access,txn.write=foreground:countdown:txn.write"
 # Otherwise the next test loses a thousandth of the time that this one skipped.
 FAILPOINTS["COFFER_FAILPOINTS"] += ",time.no_slew=error"
 

@@ -111,7 +111,4 @@ def wrong_answers(team: Team, prepare: Prepare) -> dict[int, Answer]:
 @pytest.mark.parametrize("kind", ENGINES)
 def test_an_operation_fails_with_a_server_error_and_no_data_if_any_of_its_accesses_does(team: Team, engine: Engine) -> None:
     for name, prepare in engine.operations.items():
-        # A periodic job of the server may take a failure that was meant for the request, but not the same one twice.
-        suspects = wrong_answers(team, prepare)
-        confirmed = suspects and {nth: answer for nth, answer in wrong_answers(team, prepare).items() if nth in suspects}
-        assert not confirmed, name
+        assert not wrong_answers(team, prepare), name
