@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 cmake_minimum_required(VERSION 3.25)
 # Clients compare it with Vault's: docs/decisions/0026-versions-begin-at-2.md
-project(coffer VERSION 2.6.0 LANGUAGES C)
+project(coffer VERSION 2.7.0 LANGUAGES C)
 
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_SOURCE_DIR}/cmake)
 include(options)

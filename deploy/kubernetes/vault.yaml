@@ -13,7 +13,7 @@ injector:
 server:
   image:
     repository: coffer # wherever you keep the image
-    tag: "2.6.0"
+    tag: "2.7.0"
   resources: # without requests, these pods are the first to be evicted; raise them with your data and load
     requests: {cpu: 100m, memory: 256Mi}
   # A stopping node hands over leadership and lets running requests finish.

@@ -17,14 +17,16 @@
  *   6  settings, records and messages of version 2.2 that an older member would ignore or misread
  *   7  the same of version 2.5
  *   8  the same of version 2.6
+ *   9  the same of version 2.7
  */
 #ifndef COFFER_BASE_FORMAT_H
 #define COFFER_BASE_FORMAT_H
 
 #include <stdint.h>
 
-#define FORMAT_FIRST  1
-#define FORMAT_NEWEST 8
+#define FORMAT_FIRST       1
+#define FORMAT_OLDEST_PEER 8 /* that of the previous release, the only one that may run beside this one */
+#define FORMAT_NEWEST      9
 
 #define FORMAT_WITH_KEYS      2
 #define FORMAT_ANY_JSON       2
@@ -38,6 +40,7 @@
 #define FORMAT_2_2            6
 #define FORMAT_2_5            7
 #define FORMAT_2_6            8
+#define FORMAT_2_7            9
 
 /* FORMAT_NEWEST; a build with failpoints takes COFFER_TEST_FORMAT for it, to be the version after this one. */
 uint8_t format_newest(void);

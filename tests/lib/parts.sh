@@ -50,8 +50,9 @@ unit_tests() {
 pytest() {
     export COFFER_BIN="$TOP/build/$1/coffer"
     case $1 in asan | tsan) export COFFER_TEST_PATIENCE=6 ;; esac
-    shift
-    judge_pytest $((WORKERS < WORKERS_MAX ? WORKERS : WORKERS_MAX)) alone $WRAP "$VENV/bin/python" -m pytest -c tests/pytest.ini -m "$@"
+    marks="($2) and not upgrades"
+    shift 2
+    judge_pytest $((WORKERS < WORKERS_MAX ? WORKERS : WORKERS_MAX)) alone $WRAP "$VENV/bin/python" -m pytest -c tests/pytest.ini -m "$marks" "$@"
 }
 
 # Prints the test files that use a marker. Naming them saves each worker from collecting all other files.

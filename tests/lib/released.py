@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The programs of earlier releases, built from git's history, for tests that start from data that a release wrote.
 
-    tests/lib/released.py          builds them all; a test is skipped if its release is not built
+    tests/lib/released.py          builds the previous release; a test is skipped if its release is not built
+    tests/lib/released.py --all    builds them all, for the tests that are marked `upgrades`
 
 Each takes minutes to compile, so all clones share them through the user's cache folder.
 """
@@ -11,20 +12,21 @@ import os
 import pathlib
 import shutil
 import subprocess
+import sys
 import tempfile
 import unittest
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
 RELEASES = [line for line in (TOP / "tests/releases.txt").read_text().splitlines() if not line.startswith("#")]
-FIRST, NEWEST = RELEASES[0], RELEASES[-1]
+FIRST, PREVIOUS = RELEASES[0], RELEASES[-1]
 # The newest storage format that each release reads.
-FORMATS = {"58f3790": 1, "a75b8110": 4, "a63f8f64": 5, "a40ff679": 6, "0533ff59": 6, "30cebe31": 6, "0c1b5559": 7}
+FORMATS = {"58f3790": 1, "a75b8110": 4, "a63f8f64": 5, "a40ff679": 6, "0533ff59": 6, "30cebe31": 6, "0c1b5559": 7, "87dbc122": 8}
 VERSIONS = {"58f3790": "2.0.0", "a75b8110": "2.1.0 (a75b8110)", "a63f8f64": "2.1.0", "a40ff679": "2.2.0", "0533ff59": "2.3.0",
-            "30cebe31": "2.4.0", "0c1b5559": "2.5.0"}
+            "30cebe31": "2.4.0", "0c1b5559": "2.5.0", "87dbc122": "2.6.0"}
 BEFORE_2_2 = "a63f8f64"  # the last with format 5, and with the former messages for forwarding and elections
 BEFORE_2_3 = "a40ff679"  # the last with the former rules for hand-overs and busy nodes
 # The releases for tests of mixed clusters. They include the first release, since its log and format differ most.
-MIXED = RELEASES if os.environ.get("COFFER_TEST_RELEASES") == "all" else [FIRST, BEFORE_2_2, BEFORE_2_3, NEWEST]
+MIXED = RELEASES if os.environ.get("COFFER_TEST_RELEASES") == "all" else [FIRST, BEFORE_2_2, BEFORE_2_3, PREVIOUS]
 BUILT = TOP / "build/released"
 CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache") / "coffer-tests"
 # Without the warnings of newer compilers, and without optimization, which takes longer than it saves.
@@ -85,6 +87,6 @@ def install(release: str) -> None:
 
 
 if __name__ == "__main__":
-    for name in reversed(RELEASES):
+    for name in reversed(RELEASES) if "--all" in sys.argv else [PREVIOUS]:
         if not (BUILT / name / "coffer").exists() and is_in_history(name):
             install(name)

@@ -72,7 +72,7 @@ def test_a_test_whose_fixture_timed_out_once_is_repeated_and_named(tmp_path: pat
 
 @pytest.mark.parametrize(("ci", "status"), [("true", 1), ("", 0)])
 def test_a_missing_counterpart_is_counted_and_fails_the_run_in_ci(tmp_path: pathlib.Path, ci: str, status: int) -> None:
-    done = run_pytest(tmp_path, "released.BUILT = pathlib.Path(); released.binary(released.NEWEST)", ci)
+    done = run_pytest(tmp_path, "released.BUILT = pathlib.Path(); released.binary(released.PREVIOUS)", ci)
     assert done.returncode == status and "1 a released program is not built" in done.stdout
 
 

@@ -10,8 +10,8 @@
 static const struct {
     const char *version;
     int format;
-} formats[] = {{"2.6", FORMAT_2_6}, {"2.5", FORMAT_2_5}, {"2.2", FORMAT_2_2}};
-_Static_assert(FORMAT_NEWEST == FORMAT_2_6, "add the new format to the table");
+} formats[] = {{"2.7", FORMAT_2_7}, {"2.6", FORMAT_2_6}, {"2.5", FORMAT_2_5}, {"2.2", FORMAT_2_2}};
+_Static_assert(FORMAT_NEWEST == FORMAT_2_7, "add the new format to the table");
 
 static int format_of_version(const char *version)
 {

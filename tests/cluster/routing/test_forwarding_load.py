@@ -356,7 +356,7 @@ def test_a_standby_refuses_large_requests_beyond_its_budget_and_still_forwards_s
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("release", [released.BEFORE_2_2, released.BEFORE_2_3, released.NEWEST])
+@pytest.mark.parametrize("release", [released.BEFORE_2_2, released.BEFORE_2_3, released.PREVIOUS])
 @pytest.mark.exhaustive
 def test_crowds_large_bodies_and_snapshots_pass_between_old_and_new_members(nodes: Any, release: str) -> None:
     cluster = nodes.cluster(3, binary=released.binary(release), config_extra="request_forwarding = true", storage_extra=STEADY).ready()

@@ -22,7 +22,7 @@ def test_a_rolling_restart_behind_haproxy_fails_no_request(tmp_path, authority, 
 
 @pytest.mark.long
 def test_a_rolling_upgrade_with_forwarding_fails_no_request(tmp_path: pathlib.Path, authority: Authority) -> None:
-    restart_under_load(Rolling(tmp_path, authority, forwarding=True, first_binary=released.binary(released.NEWEST)))
+    restart_under_load(Rolling(tmp_path, authority, forwarding=True, first_binary=released.binary(released.PREVIOUS)))
 
 
 def restart_under_load(rolling: Rolling) -> None:

@@ -13,7 +13,7 @@ pytestmark = [pytest.mark.coffer_only, pytest.mark.long]
 only_first = pytest.mark.parametrize("release", [pytest.param(released.FIRST, marks=pytest.mark.exhaustive)])
 
 
-@pytest.fixture(params=exhaustive_except(released.MIXED, released.NEWEST))
+@pytest.fixture(params=exhaustive_except(released.MIXED, released.PREVIOUS))
 def release(request):
     return request.param
 

@@ -147,7 +147,7 @@ def test_require_groups_is_refused_while_a_node_would_ignore_it(nodes) -> None:
 
 
 def test_each_member_shows_its_format_and_a_new_format_comes_with_a_new_version(nodes) -> None:
-    cluster = nodes.cluster(2, binary=released.binary(released.NEWEST))
+    cluster = nodes.cluster(2, binary=released.binary(released.PREVIOUS))
     current = cluster.add_node("node3", binary=settings.coffer_bin())
     cluster.ready().hand_over(current)
     formats = {name: member["format"] for name, member in cluster.members().items()}

@@ -22,7 +22,7 @@ def test_the_version_is_higher_than_that_of_each_release(nodes, release: str) ->
 
 
 def test_the_version_history_shows_an_upgrade(nodes) -> None:
-    node = nodes.released(released.NEWEST)
+    node = nodes.released(released.PREVIOUS)
     before = node.status()["version"]
     node.upgrade()
     assert node.root.list("sys/version-history").ok(200).data["keys"] == [before, node.status()["version"]]
