@@ -5,7 +5,7 @@
 #include "base/json.h"
 #include "core/engine/password_store.h"
 #include "core/records/policy/policy.h"
-#include "core/records/policy/policy_foreign.h"
+#include "core/records/policy_advice/policy_foreign.h"
 #include "core/engine/request.h"
 #include "import/import_private.h"
 #include "import/names.h"

@@ -11,7 +11,7 @@
 #include "core/pipeline/verdict.h"
 #include "core/records/identity/holder.h"
 #include "core/records/namespace/namespace_former.h"
-#include "core/records/policy/policy_findings.h"
+#include "core/records/policy_advice/policy_findings.h"
 #include "sys/access.h"
 
 #define DRAFTS_MAX 16

@@ -9,8 +9,8 @@
 #include "core/pipeline/request_hold.h"
 #include "core/pipeline/verdict.h"
 #include "core/records/identity/holder.h"
-#include "core/records/policy/policy_diff.h"
-#include "core/records/policy/policy_findings.h"
+#include "core/records/policy_advice/policy_diff.h"
+#include "core/records/policy_advice/policy_findings.h"
 #include "sys/access.h"
 #include "sys/handlers.h"
 

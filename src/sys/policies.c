@@ -17,8 +17,8 @@
 #include "core/engine/request.h"
 #include "core/engine/warning_header.h"
 #include "core/records/policy/policy.h"
-#include "core/records/policy/policy_explain.h"
-#include "core/records/policy/policy_findings.h"
+#include "core/records/policy_advice/policy_explain.h"
+#include "core/records/policy_advice/policy_findings.h"
 #include "core/records/token/token.h"
 #include "sys/handlers.h"
 

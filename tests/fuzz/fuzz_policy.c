@@ -5,8 +5,8 @@
 
 #include "base/json.h"
 #include "config/policy_lint.h"
-#include "core/records/policy/policy_bypass.h"
-#include "core/records/policy/policy_explain.h"
+#include "core/records/policy_advice/policy_bypass.h"
+#include "core/records/policy_advice/policy_explain.h"
 
 int LLVMFuzzerInitialize(int *argc, char ***argv);
 int LLVMFuzzerTestOneInput(const unsigned char *data, size_t size);

@@ -11,7 +11,7 @@ cd "$(dirname "$0")/../.."
 FLOORS="context commit engine records pipeline node" # of src/core, from the bottom
 # Its folders, from the bottom. Each includes and calls only those before it.
 FOLDERS="context commit engine engine/totp
-    $(printf 'records/%s ' types mount namespace request site browser audit oidc plugin identity expiry event quota token mfa policy approval list \
+    $(printf 'records/%s ' types mount namespace request site browser audit oidc plugin identity expiry event quota token mfa policy policy_advice approval list \
         lease rotation credential external_key mount_admin)
     pipeline/help pipeline
     $(printf 'node/%s ' state site_change health events expiry cluster seal keys namespace snapshot site) node"

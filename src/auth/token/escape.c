@@ -11,7 +11,7 @@
 #include "core/pipeline/request_hold.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/policy/policy_escape.h"
-#include "core/records/policy/policy_simulate.h"
+#include "core/records/policy_advice/policy_simulate.h"
 
 static const char *entity_of(const struct token_order *order)
 {

@@ -7,8 +7,8 @@
 #ifndef COFFER_CORE_PIPELINE_PROBE_H
 #define COFFER_CORE_PIPELINE_PROBE_H
 
-#include "core/records/policy/policy_explain.h"
-#include "core/records/policy/policy_simulate.h"
+#include "core/records/policy_advice/policy_explain.h"
+#include "core/records/policy_advice/policy_simulate.h"
 
 struct probe_options {
     const char *operation, *path; /* untrusted; the path is relative to the caller's namespace */

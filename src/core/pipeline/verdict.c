@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "core/pipeline/request_private.h"
-#include "core/records/policy/policy_explain.h"
+#include "core/records/policy_advice/policy_explain.h"
 #include "core/records/policy/policy_spelling.h"
 #include "core/records/token/token.h"
 

@@ -23,11 +23,12 @@ coffer_layer(coffer_core_records SOURCES
     namespace/namespace_size.c namespace/realm.c namespace/realm_usage.c
     oidc/issuer.c oidc/mount_token.c oidc/signing_key.c
     plugin/catalog.c plugin/monitor.c plugin/needs.c plugin/uses.c
-    policy/password.c policy/password_store.c policy/policy.c policy/policy_acl.c policy/policy_closure.c policy/policy_decide.c
-    policy/policy_describe.c policy/policy_diff.c policy/policy_escape.c policy/policy_events.c policy/policy_explain.c policy/policy_match.c policy/policy_parameters.c
-    policy/policy_record.c policy/policy_rights.c policy/policy_simulate.c policy/policy_store.c policy/policy_values.c policy/principal.c
-    policy/policy_foreign.c policy/policy_bypass.c policy/policy_findings.c policy/policy_sample.c policy/policy_second_paths.c policy/policy_spelling.c policy/salvage_lock.c
-    policy/login_denial.c
+    policy/login_denial.c policy/password.c policy/password_store.c policy/principal.c policy/salvage_lock.c
+    policy/policy.c policy/policy_acl.c policy/policy_closure.c policy/policy_decide.c policy/policy_describe.c
+    policy/policy_escape.c policy/policy_events.c policy/policy_match.c policy/policy_parameters.c policy/policy_spelling.c
+    policy/policy_record.c policy/policy_rights.c policy/policy_sample.c policy/policy_store.c policy/policy_values.c
+    policy_advice/policy_bypass.c policy_advice/policy_diff.c policy_advice/policy_explain.c policy_advice/policy_findings.c
+    policy_advice/policy_foreign.c policy_advice/policy_second_paths.c policy_advice/policy_simulate.c
     quota/quota.c quota/quota_leases.c quota/quota_table.c
     request/request_client.c request/request_each.c request/request_room.c request/request_run.c request/request_state.c
     request/request_storage_quota.c

@@ -5,7 +5,7 @@
 
 #include "base/json.h"
 #include "base/str.h"
-#include "core/records/policy/policy_bypass_private.h"
+#include "core/records/policy_advice/policy_bypass_private.h"
 
 #define WORK_MAX     20000000
 #define WARNINGS_MAX 100

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "core/records/policy/policy_findings.h"
+#include "core/records/policy_advice/policy_findings.h"
 
 #include <string.h>
 
@@ -8,8 +8,8 @@
 #include "core/engine/request.h"
 #include "core/records/mount/mount.h"
 #include "core/records/namespace/namespace.h"
-#include "core/records/policy/policy_bypass.h"
-#include "core/records/policy/policy_foreign.h"
+#include "core/records/policy_advice/policy_bypass.h"
+#include "core/records/policy_advice/policy_foreign.h"
 
 static bool is_visible(struct request *req, const struct mount *mount, const struct acl *viewer)
 {

@@ -8,7 +8,7 @@
 #include "base/json.h"
 #include "core/engine/router.h"
 #include "core/engine/second_paths.h"
-#include "core/records/policy/policy_bypass_private.h"
+#include "core/records/policy_advice/policy_bypass_private.h"
 
 /* A sample path on a route. */
 struct place {

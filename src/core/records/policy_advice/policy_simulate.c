@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "core/records/policy/policy_simulate.h"
+#include "core/records/policy_advice/policy_simulate.h"
 
 #include <string.h>
 
 #include "base/json.h"
 #include "core/engine/request.h"
-#include "core/records/policy/policy_explain.h"
+#include "core/records/policy_advice/policy_explain.h"
 #include "core/records/policy/policy_private.h"
 
 int policy_draft(struct request *req, const struct policy_record *record, struct policy **ret_policy)

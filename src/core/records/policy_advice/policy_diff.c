@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A rule's own text serves as its sample path, since a wildcard also matches the literal '*' or '+'. */
-#include "core/records/policy/policy_diff.h"
+#include "core/records/policy_advice/policy_diff.h"
 
 #include <string.h>
 
 #include "base/buf.h"
 #include "base/json.h"
 #include "config/control_group.h"
-#include "core/records/policy/policy_explain.h"
+#include "core/records/policy_advice/policy_explain.h"
 #include "core/records/policy/policy_private.h"
 
 #define PAIRS_MAX 10000 /* pairs of rules that are tested for overlap */

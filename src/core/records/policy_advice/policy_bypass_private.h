@@ -3,7 +3,7 @@
 #ifndef COFFER_CORE_POLICY_BYPASS_PRIVATE_H
 #define COFFER_CORE_POLICY_BYPASS_PRIVATE_H
 
-#include "core/records/policy/policy_bypass.h"
+#include "core/records/policy_advice/policy_bypass.h"
 #include "core/records/policy/policy_sample.h"
 
 struct linter {

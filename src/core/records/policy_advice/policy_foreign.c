@@ -3,7 +3,7 @@
  * A rule's text serves as a sample path, in which a wildcard is matched only by other wildcards. The sample is narrowed
  * to fit a second rule and a route, and then evaluated with both Coffer's and Vault's semantics.
  */
-#include "core/records/policy/policy_foreign.h"
+#include "core/records/policy_advice/policy_foreign.h"
 
 #include <string.h>
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "core/records/policy/policy_explain.h"
+#include "core/records/policy_advice/policy_explain.h"
 
 #include <string.h>
 

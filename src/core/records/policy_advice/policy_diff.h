@@ -3,7 +3,7 @@
 #ifndef COFFER_CORE_POLICY_DIFF_H
 #define COFFER_CORE_POLICY_DIFF_H
 
-#include "core/records/policy/policy_simulate.h"
+#include "core/records/policy_advice/policy_simulate.h"
 
 /*
  * Returns a new object: full path → {"gained", "lost", "restrictions_changed"}. A '*' or '+' in such a path stands for
