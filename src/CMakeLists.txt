@@ -3,8 +3,7 @@ add_executable(coffer main.c server/server.c server/server_options.c server/serv
     server/access_hint.c server/listeners_file.c server/server_dev_plugins.c server/registration.c server/self_init.c server/self_init_value.c
     diagnose/check_audit.c diagnose/check_node.c diagnose/diagnose.c diagnose/diagnose_cluster.c diagnose/diagnose_plugin.c
     diagnose/diagnose_listener.c diagnose/diagnose_report.c diagnose/diagnose_seal.c diagnose/diagnose_storage.c diagnose/diagnose_system.c diagnose/policy_fmt.c diagnose/repair_log.c diagnose/salvage.c
-    reference/reference.c reference/reference_api.c reference/reference_commands.c reference/reference_configuration.c reference/reference_metrics.c
-    reference/reference_upgrades.c)
+    reference/reference.c reference/reference_api.c reference/reference_commands.c reference/reference_configuration.c reference/reference_metrics.c)
 if(COFFER_PORTABLE)
     target_sources(coffer PRIVATE arc4random.c)
 endif()

@@ -16,7 +16,6 @@ void page_put_cell(struct buf *page, const char *markdown);
 void reference_commands(struct buf *page, const struct cli_foreign *foreign);
 void reference_configuration(struct buf *page);
 void reference_metrics(struct buf *page);
-void reference_upgrades(struct buf *page);
 /* mount is a path such as "auth/aws/". manual is the relative link to the page that explains the engine. */
 void reference_api(struct buf *page, const struct engine *engine, const char *mount, const char *manual);
 

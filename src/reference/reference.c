@@ -50,15 +50,13 @@ static void save_page(struct book *book, const char *name, struct buf *page)
 
 static void write_tables(struct book *book, const struct cli_foreign *foreign)
 {
-    struct buf commands = BUF_INIT, configuration = BUF_INIT, metrics = BUF_INIT, upgrades = BUF_INIT;
+    struct buf commands = BUF_INIT, configuration = BUF_INIT, metrics = BUF_INIT;
     reference_commands(&commands, foreign);
     save_page(book, "commands", &commands);
     reference_configuration(&configuration);
     save_page(book, "configuration", &configuration);
     reference_metrics(&metrics);
     save_page(book, "metrics", &metrics);
-    reference_upgrades(&upgrades);
-    save_page(book, "upgrades", &upgrades);
 }
 
 /* An engine's default mount path, its reference page, and its page in the manual. */
@@ -122,10 +120,7 @@ static const char beginning[] =
     "| [Responses](responses.md) | reasons for refusals, states of leases, health problems and headers |\n"
     "| [Events](events.md) | event types, the members of messages, and close codes |\n"
     "| [Metrics](metrics.md) | every metric that a node reports |\n"
-    "| [Limits](limits.md) | limits on sizes, counts and times |\n"
-    "| [Upgrades](upgrades.md) | every change since an earlier release, and what to do about it |\n"
-    "| [Steps for particular releases](upgrade-steps.md) | what to add to an upgrade from, or back to, one of them "
-    "|\n\n"
+    "| [Limits](limits.md) | limits on sizes, counts and times |\n\n"
     "## HTTP API\n\n"
     "All paths are below `/v1/`. Send the token in the header `X-Vault-Token`, and parameters as JSON in the body, or "
     "in the query of a `GET`, `LIST` or `SCAN`. Instead of `LIST` and `SCAN`, you can use `GET` with `?list=true` or "

@@ -24,7 +24,7 @@ from .oidc import SECRET, install_browser
 from .slapd import PASSWORD as PASSWORD_OF_ALL
 
 TOP = pathlib.Path(__file__).parents[2]
-PAGES = [TOP / "README.md", TOP / "CONTRIBUTING.md", *sorted((TOP / "docs").rglob("*.md"))]
+PAGES = [TOP / "README.md", TOP / "CHANGELOG.md", TOP / "CONTRIBUTING.md", *sorted((TOP / "docs").rglob("*.md"))]
 BLOCK = re.compile(r"^(?:<!-- not run: (?P<why>[^\n]+) -->\n)?^```(?P<language>\w*)\n(?P<text>.*?)^```\n(?P<gap>\n?)",
                    re.DOTALL | re.MULTILINE)
 END = "---- the end of block"

@@ -10,6 +10,7 @@ export SEED_OFFSET="${SEED_OFFSET:-0}" # added to the seeds of the simulation, c
 RECORDED=${RECORDED:-} # a folder with released.py and its recordings of the releases
 RELEASES=$(grep -v '^#' tests/releases.txt)
 FIRST_RELEASE=$(echo "$RELEASES" | head -n 1)
+LAST_RELEASE=$(echo "$RELEASES" | tail -n 1)
 GUARDS=$(grep -v '^#' tests/guards/suite.txt)
 SERVER_TESTS="tests/properties tests/server tests/scenarios tests/clients/terraform"
 BAD_INPUT="tests/server/api/test_bad_input.py tests/server/api/test_json.py tests/server/api/test_hostile_requests.py
@@ -99,26 +100,22 @@ lint() {
     sh tests/lint.sh "$FIRST_RELEASE"
 }
 
-# surface_of RELEASE: prints its routes, fields, commands, flags and settings. The first release listed the fields of writes for
-# reads and deletes too, so those lines are dropped.
-surface_of() {
-    if [ "$1" = "$FIRST_RELEASE" ]; then
-        grep -Ev '^route (GET|DELETE) [^ ]+ .*:' "$RECORDED/$1/surface.txt"
-    else
-        cat "$RECORDED/$1/surface.txt"
-    fi
-}
-
-# replay RELEASE: checks that the requests recorded from the release get the same responses, apart from those listed in
-# tests/corrected, and that nothing of its surface has been removed.
+# replay RELEASE: checks that what the release stored opens, whole. For the last release, also that its recorded requests get the same
+# responses, apart from those listed in tests/corrected, and that none of its routes, fields, commands, flags and settings is gone.
 replay() {
     say "replaying $1"
+    if [ "$1" != "$LAST_RELEASE" ]; then
+        recordings check build/test/coffer "$RECORDED/$1" --stored
+        return
+    fi
     differs=0
-    alone "$VENV/bin/python" "$RECORDED/released.py" check build/test/coffer "$RECORDED/$1" --port 21000 \
-        --corrected "tests/corrected/$1.txt" || differs=1
-    surface_of "$1" >"build/$1.surface" &&
-        alone "$VENV/bin/python" "$RECORDED/released.py" surface-check "build/$1.surface" build/test/coffer --port 21000 || differs=1
+    recordings check build/test/coffer "$RECORDED/$1" --corrected "tests/corrected/$1.txt" || differs=1
+    recordings surface-check "$RECORDED/$1/surface.txt" build/test/coffer || differs=1
     return $differs
+}
+
+recordings() {
+    alone "$VENV/bin/python" "$RECORDED/released.py" "$@" --port 21000
 }
 
 # The replays mostly wait, so they run in parallel if each can have its own network namespace.

@@ -61,7 +61,7 @@ def test_no_page_hides_set_up_in_a_comment() -> None:
     assert [(name, text) for name, text in comments if not re.fullmatch(r" (not run: .+|[\w -]+: (begin|end)) ", text)] == []
 
 
-def test_upgrade_steps_for_particular_releases_are_only_in_the_reference() -> None:
+def test_upgrade_steps_for_particular_releases_are_only_in_the_changelog() -> None:
     commands_removed = re.sub(r"^```.*?^```", "", (TOP / "docs/operating/how-to/upgrading.md").read_text(), flags=re.DOTALL | re.MULTILINE)
     assert re.findall(r"\b\d\.\d\b", commands_removed) == []
 

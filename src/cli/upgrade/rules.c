@@ -1,22 +1,113 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* rules.c — the detectors, and the table of rules. Each release starts this file anew. */
 #include "cli/upgrade/rules.h"
 
-#include "base/buf.h"
+#include <string.h>
 
-static const struct upgrade_rule *const areas[] = {
-    upgrade_namespace_rules, upgrade_access_rules,   upgrade_login_rules,    upgrade_database_rules,
-    upgrade_aws_rules,       upgrade_engine_rules,   upgrade_ssh_rules,      upgrade_command_rules,
-    upgrade_server_rules,    upgrade_approval_rules, upgrade_provider_rules,
-};
+#include "cli/upgrade/policy.h"
 
-const struct upgrade_rule *upgrade_rules(void)
+static bool is_set(const json_t *object, const char *name)
 {
-    static struct buf all;
-    if (all.len == 0) {
-        for (size_t i = 0; i < sizeof areas / sizeof areas[0]; i++)
-            for (const struct upgrade_rule *rule = areas[i]; rule->id != NULL; rule++)
-                buf_put(&all, rule, sizeof *rule);
-        buf_put(&all, &(struct upgrade_rule){0}, sizeof(struct upgrade_rule));
-    }
-    return (const void *)all.data;
+    return *json_str(object, name, "") != '\0';
 }
+
+static bool is_in_root(const struct upgrade_record *record)
+{
+    return record->namespace[0] == '\0';
+}
+
+/* ---- Policies ---- */
+
+static bool lacks_entity_search(const struct upgrade_record *policy)
+{
+    return upgrade_policy_grants(policy, "update", "identity/lookup/entity") &&
+           !(upgrade_policy_grants(policy, "update", "identity/lookup/entities") &&
+             upgrade_policy_grants(policy, "sudo", "identity/lookup/entities"));
+}
+
+/* ---- Tokens and logins ---- */
+
+/* ---- Secrets engines ---- */
+
+/* The server shows its default template in place of none. That one has only ever had one name. */
+static bool has_two_session_names(const struct upgrade_record *role)
+{
+    static const char default_template[] =
+        "{{ if (eq .Type \"STS\") }}{{ printf \"vault-%s-%s\" (unix_time) (random 20) | truncate 32 }}{{ else }}"
+        "{{ printf \"vault-%s-%s-%s\" (printf \"%s-%s\" (.DisplayName) (.PolicyName) | truncate 42) (unix_time) "
+        "(random 20) | truncate 64 }}{{ end }}";
+    if (strstr(json_str(role->data, "credential_type", ""), "assumed_role") == NULL)
+        return false;
+    const json_t *config = upgrade_related(role, "config/root");
+    const char *template = json_str(config, "username_template", "");
+    return !is_set(config, "session_name_type") && strstr(template, ".Type") != NULL &&
+           strcmp(template, default_template) != 0;
+}
+
+/* ---- Servers ---- */
+
+static json_t *nodes_with_seal_fallback(const struct upgrade_record *cluster)
+{
+    json_t *nodes = json_array(), *finding;
+    size_t i;
+    json_array_foreach(json_list_at(cluster->data, "findings"), i, finding) {
+        if (json_str_is(finding, "kind", "seal_fallback"))
+            json_array_append_new(nodes, json_sprintf("%s (seal %s)", json_str(finding, "node_id", ""),
+                                                      json_str(finding, "subject", "")));
+    }
+    return nodes;
+}
+
+static bool has_default_s3_endpoint(const struct upgrade_record *schedule)
+{
+    return json_str_is(schedule->data, "storage_type", "aws-s3") && !is_set(schedule->data, "aws_s3_endpoint");
+}
+
+const struct upgrade_rule upgrade_rules[] = {
+    /* ---- Policies ---- */
+    {.id = "entity-lookup",
+     .change = "Commands that take an entity's name or alias, such as `entity revoke`, no longer fall back to "
+               "`identity/lookup/entity`, which is all that these policies allow.",
+     .advice = "If their holders use such commands, grant `update` and `sudo` on `identity/lookup/entities`.",
+     .mount = "sys",
+     .path = "policies/acl/",
+     .affects = lacks_entity_search},
+
+    /* ---- Tokens and logins ---- */
+
+    /* ---- Secrets engines ---- */
+    {.id = "aws-session-name",
+     .needs_action = true,
+     .change = "If AWS refuses a session of these roles, it is no longer tried again under the name that "
+               "`username_template` gives with the `.Type` STS.",
+     .advice = "Write `session_name_type` to the mount's `config/root`: `STS` if the trust policies demand that "
+               "name, otherwise `IAM`.",
+     .mount = "aws",
+     .path = "roles/",
+     .affects = has_two_session_names},
+
+    /* ---- Servers ---- */
+    {.id = "awskms-fallback",
+     .needs_action = true,
+     .change = "These nodes reach KMS only by ignoring the identity or endpoint that is configured for their "
+               "`awskms` seal. They will stay sealed after the upgrade.",
+     .advice = "Correct or remove that setting or variable; the node's log has the reason. Then run the new "
+               "program's `operator diagnose` on the node.",
+     .mount = "sys",
+     .affects_mount = is_in_root,
+     .path = "storage/raft/configuration",
+     .flag = "findings",
+     .is_optional = true,
+     .affected_items = nodes_with_seal_fallback},
+    {.id = "snapshot-s3-endpoint",
+     .change = "These schedules follow the server's `AWS_ENDPOINT_URL_S3`, `AWS_ENDPOINT_URL`, `AWS_USE_FIPS_ENDPOINT` "
+               "and `AWS_USE_DUALSTACK_ENDPOINT`, even if they were created before 2.6.0. One whose host would change "
+               "fails instead.",
+     .advice = "If a node has such a variable, set `aws_s3_endpoint`.",
+     .mount = "sys",
+     .affects_mount = is_in_root,
+     .path = "storage/raft/snapshot-auto/config/",
+     .is_optional = true,
+     .affects = has_default_s3_endpoint},
+    {0},
+};

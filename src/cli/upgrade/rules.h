@@ -1,65 +1,52 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * rules.h — what an upgrade changes. The rules drive `coffer operator upgrade-check` and docs/reference/upgrades.md.
+ * rules.h — the changes since the previous release for which a running server shows who is affected.
  *
- * To add a change, add a row to its area's table in rules/. A bug fix that changes a result is documented there and
- * nowhere else. If stored records show who is affected, give the row a mount type, a path and a detector from detect.h,
- * and add a case to tests/server/upgrade/test_check.py.
+ * To add one, add a row and its detector to rules.c, a case to tests/server/upgrade/test_check.py, and an entry to
+ * CHANGELOG.md. A change that no record reveals gets only the entry.
  */
 #ifndef COFFER_CLI_UPGRADE_RULES_H
 #define COFFER_CLI_UPGRADE_RULES_H
 
 #include "base/json.h"
-#include "cli/upgrade/release.h"
 
 struct upgrade_mount;
 
-/* A record read from the older server. */
+/* A record read from the server. */
 struct upgrade_record {
     const json_t *data;
-    const char *namespace; /* "" for the root, else "team/" */
-    bool has_child_namespaces;
+    const char *namespace;     /* "" for the root, else "team/" */
+    const json_t *mount_entry; /* from sys/mounts or sys/auth; "config" is the mount's tuning */
     struct upgrade_mount *mount;
 };
 
-/* Returns the data at another path of the same mount, cached after the first read. NULL if missing or unreadable. */
+/*
+ * Returns the data at another path of the same mount, cached after the first read. A path that ends in a slash is
+ * listed. NULL if it is missing, or unreadable, which the report then says.
+ */
 const json_t *upgrade_related(const struct upgrade_record *record, const char *path);
 
 typedef bool upgrade_detector(const struct upgrade_record *record);
 
 struct upgrade_rule {
     const char *id; /* NULL ends the table */
-    unsigned from;  /* the releases that behave differently from this version */
-    /* Ignoring the change can stop a program, lock a user out, lose data or leave access open. */
+    /* The records are certainly affected, and the advice ends that: exit code 3. Otherwise, a notice. */
     bool needs_action;
-    bool changes_exit_code; /* a command's exit code changes; always shown, since scripts are affected */
-    const char *change;     /* description in whole sentences, with `code` as the only markup */
-    const char *advice;     /* same format; NULL if there is nothing to do */
-    const char *page;       /* path relative to docs/, or NULL */
+    const char *change; /* whole sentences, with `code` as the only markup */
+    const char *advice; /* the same; NULL if there is nothing to do */
 
-    /* The rest is NULL if no stored record reveals the change. Separate several mount types or paths by spaces. */
-    const char *mount;         /* "pki", "kv-v2", "auth/jwt auth/oidc", "sys", "identity" */
-    const char *path;          /* "config": one record; "roles/": all below it; "": the mount's entry in sys/mounts */
-    upgrade_detector *affects; /* NULL: every record is affected */
-    /* optional; gets the mount's entry, and if it returns false, no records are read */
-    upgrade_detector *affects_mount;
-    json_t *(*names)(const struct upgrade_record *record); /* optional; new array of the affected items */
+    /* Which records to read. Separate several mount types or paths by spaces. */
+    const char *mount;               /* "pki", "kv-v2", "auth/jwt auth/oidc", "sys", "identity" */
+    upgrade_detector *affects_mount; /* optional; gets the mount's entry; if false, no records are read */
+    const char *path;                /* "config": one record; "roles/": all below it; "": the mount's entry */
+    const char *flag;                /* optional; a query parameter to send as true */
+    bool is_optional;                /* a token for the check need not reach the path: a refusal is only a warning */
+
+    /* Which of them are affected. Give one of the two. */
+    upgrade_detector *affects;
+    json_t *(*affected_items)(const struct upgrade_record *record); /* a new array of their names */
 };
 
-/* The tables in rules/. */
-extern const struct upgrade_rule upgrade_namespace_rules[];
-extern const struct upgrade_rule upgrade_access_rules[];
-extern const struct upgrade_rule upgrade_login_rules[];
-extern const struct upgrade_rule upgrade_approval_rules[];
-extern const struct upgrade_rule upgrade_provider_rules[];
-extern const struct upgrade_rule upgrade_database_rules[];
-extern const struct upgrade_rule upgrade_aws_rules[];
-extern const struct upgrade_rule upgrade_engine_rules[];
-extern const struct upgrade_rule upgrade_ssh_rules[];
-extern const struct upgrade_rule upgrade_command_rules[];
-extern const struct upgrade_rule upgrade_server_rules[];
-
-/* Returns all rules as one table. Not thread-safe. */
-const struct upgrade_rule *upgrade_rules(void);
+extern const struct upgrade_rule upgrade_rules[];
 
 #endif

@@ -7,9 +7,7 @@
 #include "cli/client/api.h"
 #include "cli/options.h"
 
-/* Version 2.2's upgrade-check did not read these paths, so a token or listener set up for it may refuse them. */
-#define OPTIONAL_PATHS "static-roles/ replication/dr/status"
-#define PATH_LEN_MAX   8192 /* stops the recursion if a server lists directories without end */
+#define PATH_LEN_MAX 8192 /* stops the recursion if a server lists directories without end */
 
 struct upgrade_mount {
     struct upgrade_scan *scan;
@@ -38,7 +36,8 @@ static const char *last_error(struct cli *cli)
 }
 
 /* Lists a path that ends in a slash, and reads any other. NULL if nothing is there, or after an error. */
-static json_t *fetch_or_skip(struct upgrade_scan *scan, const char *namespace, const char *path, bool is_optional)
+static json_t *fetch(struct upgrade_scan *scan, const char *namespace, const char *path,
+                     const struct upgrade_rule *rule)
 {
     struct cli *cli = scan->cli;
     json_t *reply = NULL;
@@ -48,15 +47,16 @@ static json_t *fetch_or_skip(struct upgrade_scan *scan, const char *namespace, c
         return NULL;
     }
     json_object_set_new(cli->options, "namespace", json_string_nocheck(namespace));
-    if ((path[len - 1] == '/' ? api_list : api_read)(cli, path, NULL, &reply) != OK)
-        add_unread(is_optional && (cli->status == 403 || cli->status == 404) ? scan->skipped : scan->unread, namespace,
-                   path, last_error(cli));
+    json_t *query = rule->flag != NULL ? json_pack("{s:s}", rule->flag, "true") : NULL;
+    if ((path[len - 1] == '/' ? api_list : api_read)(cli, path, query, &reply) != OK)
+        add_unread(rule->is_optional && cli->status == 403 ? scan->skipped : scan->unread, namespace, path,
+                   last_error(cli));
     return json_map_at(reply, "data");
 }
 
 static json_t *fetch_required(struct upgrade_scan *scan, const char *namespace, const char *path)
 {
-    return fetch_or_skip(scan, namespace, path, false);
+    return fetch(scan, namespace, path, &(struct upgrade_rule){0});
 }
 
 const json_t *upgrade_related(const struct upgrade_record *record, const char *path)
@@ -79,46 +79,52 @@ static bool has_path(const struct upgrade_rule *rule, const char *path)
 
 static bool rule_applies(const struct upgrade_rule *rule, const struct upgrade_mount *mount)
 {
-    return (rule->from & mount->scan->release) != 0 && rule->mount != NULL && has_word(rule->mount, mount->type) &&
-           (rule->affects_mount == NULL || rule->affects_mount(&mount->entry));
+    return has_word(rule->mount, mount->type) && (rule->affects_mount == NULL || rule->affects_mount(&mount->entry));
 }
 
+/* Each record is read once, as the first rule with its path says, and all rules with that path are applied to it. */
 struct visit {
     struct upgrade_mount *mount;
-    const char *rule_path; /* a path from the rules' table; all rules that have it are applied in this visit */
+    const struct upgrade_rule *first_rule;
+    const char *rule_path; /* as the rules spell it */
     const char *path;      /* within the namespace */
 };
 
+static void apply_rule(const struct visit *visit, const struct upgrade_rule *rule, const struct upgrade_record *record)
+{
+    struct upgrade_scan *scan = visit->mount->scan;
+    json_t *items = rule->affected_items != NULL ? cli_keep(scan->cli, rule->affected_items(record)) : NULL;
+    if (items != NULL ? json_array_size(items) == 0 : !rule->affects(record))
+        return;
+    if (json_object_get(scan->affected, rule->id) == NULL)
+        json_object_set_new(scan->affected, rule->id, json_array());
+    json_array_append_new(
+        json_object_get(scan->affected, rule->id),
+        json_pack("{s:s, s:s, s:O*}", "namespace", record->namespace, "path", visit->path, "names", items));
+}
+
 static void apply_rules(const struct visit *visit, const json_t *data)
 {
-    json_t *affected = visit->mount->scan->affected;
     struct upgrade_record record = visit->mount->entry;
     record.data = data;
-    for (const struct upgrade_rule *rule = upgrade_rules(); rule->id != NULL; rule++) {
-        if (!rule_applies(rule, visit->mount) || !has_path(rule, visit->rule_path) ||
-            (rule->affects != NULL && !rule->affects(&record)))
-            continue;
-        if (json_object_get(affected, rule->id) == NULL)
-            json_object_set_new(affected, rule->id, json_array());
-        json_array_append_new(json_object_get(affected, rule->id),
-                              json_pack("{s:s, s:s, s:o*}", "namespace", record.namespace, "path", visit->path, "names",
-                                        rule->names != NULL ? rule->names(&record) : NULL));
-    }
+    for (const struct upgrade_rule *rule = upgrade_rules; rule->id != NULL; rule++)
+        if (has_path(rule, visit->rule_path) && rule_applies(rule, visit->mount))
+            apply_rule(visit, rule, &record);
 }
 
 static int visit_path(void *arg)
 {
     const struct visit *visit = arg;
     struct cli *cli = visit->mount->scan->cli;
-    const json_t *data = fetch_or_skip(visit->mount->scan, visit->mount->entry.namespace, visit->path,
-                                       has_word(OPTIONAL_PATHS, visit->rule_path));
+    const json_t *data = fetch(visit->mount->scan, visit->mount->entry.namespace, visit->path, visit->first_rule);
     bool is_directory = visit->path[strlen(visit->path) - 1] == '/';
     if (data != NULL && !is_directory)
         apply_rules(visit, data);
     const json_t *names = is_directory ? json_list_at(data, "keys") : NULL;
     for (size_t i = 0; i < json_array_size(names); i++) {
         const char *name = cli_text(json_array_get(names, i));
-        struct visit child = {visit->mount, visit->rule_path, cli_printf(cli, "%s%s", visit->path, name)};
+        struct visit child = *visit;
+        child.path = cli_printf(cli, "%s%s", visit->path, name);
         if (*name != '\0')
             cli_in_scratch_memory(cli, visit_path, &child);
     }
@@ -133,7 +139,7 @@ static void visit_new_paths(struct upgrade_mount *mount, const struct upgrade_ru
         if (json_list_has(visited, path))
             continue;
         json_array_append_new(visited, json_string(path));
-        visit_path(&(struct visit){mount, path, cli_printf(cli, "%s%s", mount->path, path)});
+        visit_path(&(struct visit){mount, rule, path, cli_printf(cli, "%s%s", mount->path, path)});
     }
 }
 
@@ -144,8 +150,8 @@ static int scan_mount(void *arg)
     json_t *visited = cli_keep(cli, json_pack("[s]", ""));
     mount->related = cli_keep(cli, json_object());
     mount->entry.mount = mount;
-    apply_rules(&(struct visit){mount, "", mount->path}, mount->entry.data);
-    for (const struct upgrade_rule *rule = upgrade_rules(); rule->id != NULL; rule++)
+    apply_rules(&(struct visit){mount, NULL, "", mount->path}, mount->entry.data);
+    for (const struct upgrade_rule *rule = upgrade_rules; rule->id != NULL; rule++)
         if (rule_applies(rule, mount))
             visit_new_paths(mount, rule, visited);
     return OK;
@@ -164,18 +170,17 @@ static const char *type_of(const json_t *entry)
     return strcmp(type, "system") == 0 ? "sys" : type;
 }
 
-static void scan_mounts(struct upgrade_scan *scan, struct upgrade_record place, const char *table, const char *prefix)
+static void scan_mounts(struct upgrade_scan *scan, const char *namespace, const char *table, const char *prefix)
 {
-    json_t *entries = fetch_required(scan, place.namespace, table), *entry;
+    json_t *entries = fetch_required(scan, namespace, table), *entry;
     const char *path;
     if (entries == NULL && (scan->cli->status == 404 || scan->cli->status / 100 == 2))
-        add_unread(scan->unread, place.namespace, table, "the server returned no mounts");
+        add_unread(scan->unread, namespace, table, "the server returned no mounts");
     json_object_foreach(entries, path, entry) {
-        place.data = entry;
         struct upgrade_mount mount = {.scan = scan,
                                       .path = cli_printf(scan->cli, "%s%s", prefix, path),
                                       .type = cli_printf(scan->cli, "%s%s", prefix, type_of(entry)),
-                                      .entry = place};
+                                      .entry = {.data = entry, .namespace = namespace, .mount_entry = entry}};
         cli_in_scratch_memory(scan->cli, scan_mount, &mount);
     }
 }
@@ -183,9 +188,8 @@ static void scan_mounts(struct upgrade_scan *scan, struct upgrade_record place, 
 static void scan_namespace(struct upgrade_scan *scan, const char *namespace)
 {
     const json_t *children = json_list_at(fetch_required(scan, namespace, "sys/namespaces/"), "keys");
-    const struct upgrade_record place = {.namespace = namespace, .has_child_namespaces = json_array_size(children) > 0};
-    scan_mounts(scan, place, "sys/mounts", "");
-    scan_mounts(scan, place, "sys/auth", "auth/");
+    scan_mounts(scan, namespace, "sys/mounts", "");
+    scan_mounts(scan, namespace, "sys/auth", "auth/");
     for (size_t i = 0; i < json_array_size(children); i++) {
         const char *child = cli_trim_path(scan->cli, cli_text(json_array_get(children, i)));
         scan_namespace(scan, cli_printf(scan->cli, "%s%s/", namespace, child));

@@ -8,8 +8,7 @@
 
 struct upgrade_scan {
     struct cli *cli;
-    unsigned release; /* the FROM_* bit of the server's release */
-    json_t *affected; /* rule ID → [{"namespace", "path"}] */
+    json_t *affected; /* rule ID → [{"namespace", "path", "names"}] */
     json_t *unread;   /* [{"namespace", "path", "error"}] */
     json_t *skipped;  /* like `unread`, for optional paths */
 };

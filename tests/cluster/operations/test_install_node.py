@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The package's install-node and the generated haproxy.cfg, on a host of their own."""
 import pathlib
-import re
 import shutil
 import subprocess
 import sys
@@ -12,7 +11,6 @@ import pytest
 from lib import own_machine, released, settings
 from lib.hosts import Host, Network
 from lib.process import wait_for
-from lib.sections import section
 
 pytestmark = [pytest.mark.coffer_only, pytest.mark.needs_root]
 
@@ -133,6 +131,7 @@ def test_a_server_that_exits_is_reported(host: Host) -> None:
     assert "the server does not start" in install(host, code=1)
 
 
+@pytest.mark.upgrades
 def test_on_a_node_of_2_3_only_the_installers_own_configuration_files_are_removed(host: Host) -> None:
     add_release_2_3(host)
     host.run(f"""{SETUP.replace("coffer", "./coffer-2.3")} a; echo key >{OWN}/old.key
@@ -185,14 +184,8 @@ def test_a_seal_that_needs_the_units_environment_is_not_refused(host: Host) -> N
     assert "The seal was not tried" in host.run(f"tar -C {OWN} -c . | KEY={'a' * 64} {TOOLS}/install-node 2>&1")
 
 
-@pytest.mark.parametrize("is_upgraded", [False, True])
-def test_haproxy_finds_a_node_in_etc_hosts_and_also_by_a_dns_that_starts_after_it(host: Host, is_upgraded: bool) -> None:
-    if is_upgraded:
-        add_release_2_3(host)
-        lines = re.findall("```haproxy\n(.*?)```", section("reference/upgrade-steps", "Files from"), re.DOTALL)[0].replace("node1.example.com", "a")
-        host.run(f"{SETUP.replace('coffer', './coffer-2.3')} a; echo '{lines}' >>coffer-cluster/haproxy/haproxy.cfg")
-    else:
-        host.run(f"{SETUP} a")
+def test_haproxy_finds_a_node_in_etc_hosts_and_also_by_a_dns_that_starts_after_it(host: Host) -> None:
+    host.run(f"{SETUP} a")
     start(host)
     through_haproxy = "coffer status -address=https://127.0.0.1 -ca-cert=coffer-cluster/ca.pem"
     host.run("cp coffer-cluster/haproxy/* /etc/haproxy; systemctl start haproxy")

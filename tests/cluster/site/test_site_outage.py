@@ -30,7 +30,7 @@ from lib.site_commands import run
 from lib.sites import Site, site_metrics
 from lib.strict_iam import StrictIam
 from lib.tenants import ONE_SHARE
-from lib.wired_sites import WiredSite, cut, heal, wired_sites
+from lib.wired_sites import cut, heal, wired_sites
 
 pytestmark = pytest.mark.coffer_only
 
@@ -292,20 +292,3 @@ def test_no_site_waits_for_a_lost_primary_and_a_switch_does_not_bypass_a_wait(no
     west.node.kill()
     restart_at(east, 0)
     assert "west may have been promoted" in run(north.node, "switch", code=2)
-
-
-def upgrade_check(site: Any) -> str:
-    return str(site.node.cli("operator", "upgrade-check", token=site.node.keys.root_token, binary=site.node.default_binary()).stdout)
-
-
-def test_a_secondary_of_the_last_release_is_named_by_the_upgrade_check_while_it_is_away_and_ends_the_wait(nodes: Any) -> None:
-    east = WiredSite(nodes, "east", binary=released.binary("a40ff679"))
-    west = WiredSite(nodes, "west", east, binary=released.binary("a40ff679"))
-    assert "site-disconnected" not in upgrade_check(east)
-    cut(east, west)
-    wait_for("the check names it", lambda: "- sys/replication/dr/status: west" in upgrade_check(east))
-    assert "Action needed: site-disconnected" in upgrade_check(east)
-    east.node.upgrade()
-    assert is_waiting(east)
-    heal(east)
-    wait_for("the wait ends", lambda: not is_waiting(east))

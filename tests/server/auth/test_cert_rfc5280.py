@@ -164,13 +164,12 @@ def test_only_a_later_delta_of_the_same_issuer_lifts_a_hold_and_none_lifts_a_rev
         assert mount.admits(client) == is_admitted, lists
 
 
+@pytest.mark.upgrades
 def test_a_list_of_0c1b5559_counts_for_all_issuers_until_it_is_written_again(nodes: Any, tmp_path: pathlib.Path) -> None:
     mount = Mount(nodes.released("0c1b5559"), "cert", tmp_path)
     a, b = mount.trust("a"), mount.trust("b")
     clients = [ca.issue("shop", serial=2) for ca in (a, b)]
     mount.upload("list", a.list_of(clients[0]))
-    check = mount.node.cli("operator", "upgrade-check", "-all", "-format=json", token=mount.node.root.token, binary=mount.node.default_binary()).stdout
-    assert all(text in check for text in ("cert-crl-issuer", "crls/list", "x509-policy-constraints", "cert-revoked-entity"))
     mount.node.upgrade()
     assert [mount.admits(client) for client in clients] == [False, False]
     wait_for("the format is raised", lambda: mount.upload("list", a.list_of(clients[0])) or mount.admits(clients[1]))

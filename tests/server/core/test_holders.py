@@ -12,7 +12,6 @@ from urllib.parse import urlencode
 
 import pytest
 
-from lib import released, settings
 from lib.client import Answer, Client
 from lib.holds import Hold, holdable
 from lib.incident import ALLOW_EC2, on_call_policy
@@ -238,29 +237,6 @@ def test_a_chain_of_entity_aliases_does_not_hide_who_began_it(team: Tenant) -> N
     chain += [team.client(chain[-1].write("auth/token/create-orphan", type=kind).auth["client_token"]) for kind in ("service", "batch")]
     assert team.revoke("ann") == ["kept token"] * 11 + ["revoked token"] and all(map(works, chain[1:]))
     assert team.revoke("-created", "ann") == ["revoked token"] * 11 and not any(map(works, chain))
-
-
-@pytest.mark.exhaustive
-def test_going_back_to_2_2_works_and_revives_a_revoked_batch_token_as_the_manual_warns(nodes: Any) -> None:
-    node = nodes.node(env={"COFFER_TEST_FORMAT": str(released.FORMATS[released.BEFORE_2_3])})  # as while another node runs 2.2
-    node.start()
-    team = Tenant(node.ready(), node.root, "team")
-    team.root.write("auth/token/roles/as", allowed_entity_aliases="*", orphan=True).ok()
-    service = team.client(team.log_in("ann").write("auth/token/create/as", entity_alias="service").ok(200).auth["client_token"])
-    batch = team.client(service.write("auth/token/create-orphan", type="batch").auth["client_token"])
-    assert team.revoke("-created", "ann") and not works(batch)
-
-    def go_back() -> None:
-        node.binary = released.binary("a40ff679")
-        node.restart()
-        node.unseal()
-        node.wait_active()
-    go_back()
-    assert works(batch) and "works again after `entity revoke -created`" in (settings.TOP / "docs/reference/upgrade-steps.md").read_text()
-    node.upgrade()
-    node.root.write("sys/rotate/batch-tokens").ok()
-    go_back()
-    assert not works(batch)
 
 
 @pytest.mark.sanitized

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Logins that worked with 2.4.0 and not with 2.5.0, and what the upgrade check says about groups at login."""
+"""Logins whose groups cannot be looked up in the usual way: userinfo fails, or a directory has no userPrincipalName."""
 import contextlib
 from collections.abc import Iterator
 from typing import Any
@@ -14,7 +14,6 @@ from lib.node import Bao, Node
 from lib.oidc import CLIENT_ID, SECRET, Liar, begin, finish, make_role
 from lib.relay import UpnRelay
 from lib.slapd import BASE, PASSWORD, Slapd, entry
-from lib.upgrade_check import check, named_by
 
 pytestmark = pytest.mark.coffer_only
 
@@ -112,22 +111,3 @@ def test_with_upndomain_a_userfilter_finds_the_users_own_entry_and_no_other(node
         login("bob", by_mail, "another").refused(400, "failed to bind as user")  # no entry matches
         login("ann", "(|(mail={{.Username}})(uid=eve))").refused(400, "failed to bind as user")  # two match
         login("eve", "(uid=ann)").refused(400, "failed to bind as user")  # it does not name the user
-
-
-def test_the_check_names_the_mounts_where_a_role_does_not_look_at_groups(nodes: Any) -> None:
-    node = nodes.released("0c1b5559")
-    claim = {"groups_claim": "groups"}
-    required = claim | {"require_groups": True}
-    mounts = {"refuses": [required, {}], "warns": [claim, {}], "all-look": [required, claim], "none-looks": [{}, {}], "empty": []}
-    for mount, roles in mounts.items():
-        node.root.write(f"sys/auth/{mount}", type="jwt").ok()
-        for number, role in enumerate(roles):
-            jwt_auth.make_role(node.root, f"auth/{mount}", f"r{number}", **role)
-    for mount, is_required in ("waives", False), ("requires", True):
-        node.root.write(f"sys/auth/{mount}", type="oidc").ok()
-        make_role(node.root, f"auth/{mount}", **claim, require_groups=is_required)
-    code, report = check(node)
-    assert (code, report["unread"]) == (3, [])
-    expected = {"unchecked-groups": {"auth/refuses/"}, "unchecked-groups-warning": {"auth/warns/"},
-                "oidc-waived-groups": {"auth/waives/role/staff"}, "oidc-role-write-back": {"auth/requires/role/staff"}}
-    assert {rule: named_by(report, rule) for rule in expected} == expected
