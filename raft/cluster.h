@@ -200,7 +200,7 @@ void cluster_submit(struct cluster *cluster, uint64_t epoch, const void *entry, 
 #define CLUSTER_NOTE_MAX 65536
 void cluster_send_note(struct cluster *cluster, const char *node_id, const void *note, size_t len);
 
-/* The form in which an entry is to be written: the newest that all members read (base/format.h). */
+/* The form in which an entry is to be written: the newest that all members read, FORMAT_OLDEST_PEER at least. */
 uint8_t cluster_format(struct cluster *cluster);
 /* ERR_INVALID for a node that reads forms up to `format`, if more is written already, or is about to be. */
 int cluster_check_reader(struct cluster *cluster, uint8_t format, struct err *err) MUST_CHECK;

@@ -6,6 +6,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/err.h"
+
 struct cluster;
 
 /*
@@ -20,6 +22,8 @@ bool cluster_leader_is_silent(struct cluster *cluster);
  * removed: it never gets the log entry, and may be down at the time.
  */
 bool cluster_was_refused(struct cluster *cluster);
+/* ERR_UNSUPPORTED, with the ways to upgrade, while this node refuses a running peer as too old (base/format.h). */
+int cluster_check_peers(struct cluster *cluster, struct err *err) MUST_CHECK;
 /*
  * Whether this node leads in `epoch` and is not handing over. Also false until cluster_set_sealed(false) has taken
  * effect, since a sealed leader may start to hand over at any moment. on_change is called when the result changes.

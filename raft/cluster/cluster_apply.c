@@ -336,7 +336,7 @@ static int encode_header(const struct cluster_capture *capture, struct cluster *
         buf_put_u64(ret, position.index);
         buf_put_u64(ret, position.term);
     } else {
-        message_encode(&message, NULL, FORMAT_FIRST, ret);
+        message_encode(&message, NULL, FORMAT_OLDEST_PEER, ret);
     }
     raft_configuration_close(&args->conf);
     return OK;

@@ -32,7 +32,7 @@ static void send_parts(struct cluster *cluster, const char *node_id, uint64_t to
         buf_put_u32(&cluster->frame, (uint32_t)len);
         buf_put_u32(&cluster->frame, (uint32_t)offset);
         buf_put(&cluster->frame, (const unsigned char *)payload + offset, part);
-        if (!net_send(cluster->net, node_id, FRAME_PART, cluster->frame.data, cluster->frame.len))
+        if (!cluster_peer_send(cluster, node_id, FRAME_PART, cluster->frame.data, cluster->frame.len))
             return;
     }
 }
@@ -40,7 +40,7 @@ static void send_parts(struct cluster *cluster, const char *node_id, uint64_t to
 void cluster_frame_send(struct cluster *cluster, uint64_t to, uint8_t type, const void *payload, size_t len)
 {
     const char *node_id = cluster_node_of(cluster, to);
-    if (cluster->net == NULL || cluster->net_closing || node_id == NULL)
+    if (node_id == NULL)
         return;
     if (len > PART_SIZE) {
         send_parts(cluster, node_id, to, type, payload, len);
@@ -51,7 +51,7 @@ void cluster_frame_send(struct cluster *cluster, uint64_t to, uint8_t type, cons
     buf_put_u64(&cluster->frame, to);
     if (len > 0)
         buf_put(&cluster->frame, payload, len);
-    net_send(cluster->net, node_id, type, cluster->frame.data, cluster->frame.len);
+    cluster_peer_send(cluster, node_id, type, cluster->frame.data, cluster->frame.len);
 }
 
 /* ---- In ---- */

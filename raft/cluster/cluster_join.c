@@ -331,7 +331,7 @@ static void add_now(struct cluster *cluster, struct cluster_peer *peer)
     struct member member;
     peer->adding = NULL;
     int rc = member_make(peer->node_id, call->addr, call->flag, &member, &call->err);
-    if (rc == OK && cluster_lists_keys(cluster))
+    if (rc == OK)
         memcpy(member.key, call->key, sizeof member.key);
     if (rc == OK)
         rc = cluster_check_reader(cluster, peer->traits.format, &call->err);
@@ -391,6 +391,7 @@ static int begin_add(struct cluster *cluster, struct call *call)
     if (peer == NULL || peer->adding != NULL)
         return err_set(&call->err, ERR_BUSY, "this member is being added already");
     peer->answered = false;
+    peer->traits.format = 0; /* the member that the joiner replaces may have been too old to be told anything */
     call->deadline = cluster_now() + ADD_TIMEOUT_MS;
     peer->adding = call; /* answered when its next status comes */
     cluster_peers_dial(cluster);

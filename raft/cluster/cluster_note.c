@@ -15,10 +15,10 @@ struct note_task {
 static void run_note(struct cluster *cluster, struct task *task)
 {
     struct note_task *note = (struct note_task *)task;
-    for (unsigned i = 0; i < cluster->n_peers && cluster->net != NULL && !cluster->net_closing; i++) {
+    for (unsigned i = 0; i < cluster->n_peers; i++) {
         const struct cluster_peer *peer = &cluster->peers[i];
         if (peer->is_member && (note->node_id[0] == '\0' || strcmp(note->node_id, peer->node_id) == 0))
-            net_send(cluster->net, peer->node_id, FRAME_NOTE, note->note, note->len);
+            cluster_peer_send(cluster, peer->node_id, FRAME_NOTE, note->note, note->len);
     }
     free(note);
 }

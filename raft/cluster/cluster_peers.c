@@ -57,6 +57,18 @@ bool cluster_peer_has_sound_state(const struct cluster_peer *peer)
            cluster_now() < peer->heard + CLUSTER_SILENT_MS;
 }
 
+bool cluster_peer_is_too_old(const struct cluster_peer *peer)
+{
+    return peer != NULL && peer->traits.format != 0 && peer->traits.format < FORMAT_OLDEST_PEER;
+}
+
+bool cluster_peer_send(struct cluster *cluster, const char *node_id, uint8_t type, const void *payload, size_t len)
+{
+    return cluster->net != NULL && !cluster->net_closing &&
+           !cluster_peer_is_too_old(cluster_peer_by_node(cluster, node_id)) &&
+           net_send(cluster->net, node_id, type, payload, len);
+}
+
 const char *cluster_node_of(struct cluster *cluster, uint64_t id)
 {
     struct member member;
@@ -171,8 +183,18 @@ static unsigned handicaps_of(uint8_t traits)
     return handicaps;
 }
 
+/* A leader adds a joiner when its status comes. So a joiner speaks second, once it knows that the leader is not too
+ * old. */
+static bool must_hear_first(struct cluster *cluster, const char *node_id)
+{
+    const struct cluster_peer *peer = cluster_peer_by_node(cluster, node_id);
+    return cluster->status.role == CLUSTER_OUTSIDE && (peer == NULL || peer->traits.format == 0);
+}
+
 static void tell(struct cluster *cluster, const char *node_id)
 {
+    if (must_hear_first(cluster, node_id))
+        return;
     struct buf frame = BUF_INIT;
     struct position committed = cluster->driver == NULL ? (struct position){0} : driver_last_committed(cluster->driver);
     buf_put_u64(&frame, cluster->id);
@@ -190,8 +212,7 @@ static void tell(struct cluster *cluster, const char *node_id)
     buf_put_u8(&frame, cluster_is_receiving(cluster, &(uint64_t){0}));
     buf_put_u8(&frame, (cluster->handicaps & HANDICAP_LOW_DISK) != 0);
     buf_put_u8(&frame, (cluster->handicaps & HANDICAP_STUCK) != 0);
-    if (cluster->net != NULL && !cluster->net_closing)
-        net_send(cluster->net, node_id, FRAME_STATUS, frame.data, frame.len);
+    cluster_peer_send(cluster, node_id, FRAME_STATUS, frame.data, frame.len);
     buf_close(&frame);
 }
 
@@ -289,6 +310,22 @@ static bool may_tell(struct cluster *cluster, const struct cluster_peer *peer, u
            (driver_hears(cluster->driver, id) && cluster_may_speak_as(cluster, peer->node_id, id));
 }
 
+/* Keeps what the list of members shows of a peer that is too old. For all else, the peer counts as down. */
+static void refuse_too_old(struct cluster *cluster, struct cluster_peer *peer, const struct cluster_peer *told)
+{
+    struct err why = {0};
+    cluster->standing_changed |= peer->traits.format != told->traits.format;
+    if (may_tell(cluster, peer, told->id))
+        peer->id = told->id;
+    peer->traits.format = told->traits.format;
+    memcpy(peer->version, told->version, sizeof peer->version);
+    atomic_store(&cluster->hears_too_old_until, cluster_now() + CLUSTER_SILENT_MS);
+    if (cluster_now() < peer->too_old_complain_at || format_check_peer(told->traits.format, "it", &why) == OK)
+        return;
+    peer->too_old_complain_at = cluster_now() + COMPLAIN_MS;
+    log_error("raft", "node %s (version %s) is refused: %s", peer->node_id, peer->version, err_text(&why));
+}
+
 static void take_status(struct cluster *cluster, const char *node_id, const void *payload, size_t len)
 {
     struct cluster_peer *peer = cluster_peer_make(cluster, node_id);
@@ -300,6 +337,10 @@ static void take_status(struct cluster *cluster, const char *node_id, const void
         log_debug("raft", "a malformed status of %s is dropped", node_id);
         return;
     }
+    if (cluster_peer_is_too_old(&told)) {
+        refuse_too_old(cluster, peer, &told);
+        return;
+    }
     if (!may_tell(cluster, peer, told.id))
         return;
     if (strcmp(before.api_addr, told.api_addr) != 0)
@@ -307,6 +348,8 @@ static void take_status(struct cluster *cluster, const char *node_id, const void
     if (before.is_receiving && !told.is_receiving)
         told.received_at = cluster_now();
     *peer = told;
+    if (before.traits.format < FORMAT_OLDEST_PEER) /* it was told nothing so far, perhaps */
+        tell(cluster, node_id);
     cluster_time_heard(cluster, peer);
     cluster_slow_heard(peer, before.traits.handicaps & HANDICAP_SLOW);
     cluster_repair_heard(peer, before.traits.handicaps & HANDICAP_DAMAGED);
@@ -397,10 +440,19 @@ bool cluster_was_refused(struct cluster *cluster)
     return cluster_now() < atomic_load(&cluster->refused_until);
 }
 
+int cluster_check_peers(struct cluster *cluster, struct err *err)
+{
+    bool hears_too_old = cluster_now() < atomic_load(&cluster->hears_too_old_until);
+    return hears_too_old ? format_check_peer(FORMAT_FIRST, "a node of the cluster", err) : OK;
+}
+
+/* In every release, a status is the first frame on a link. */
 static void on_frame(void *ctx, const char *node_id, uint8_t type, const void *payload, size_t len)
 {
     struct cluster *cluster = ctx;
     if (cluster->driver == NULL || strcmp(node_id, cluster->node_id) == 0)
+        return;
+    if (type != FRAME_STATUS && cluster_peer_is_too_old(cluster_peer_by_node(cluster, node_id)))
         return;
     if (type != FRAME_STATUS && type != FRAME_NOTE && strcmp(node_id, cluster->status.leader_id) == 0)
         atomic_store(&cluster->hears_leader_until, cluster_now() + CONTACT_MS);
@@ -506,7 +558,7 @@ static bool learn(struct cluster *cluster, uint64_t id, struct member *member)
         log_info("raft", "the address of node %s is now %s", member->node_id, addr);
         has_news = true;
     }
-    if (member->key[0] == '\0' && key != NULL && cluster_lists_keys(cluster)) {
+    if (member->key[0] == '\0' && key != NULL) {
         snprintf(member->key, sizeof member->key, "%s", key);
         has_news = true;
     }
@@ -528,12 +580,6 @@ static void follow_members(struct cluster *cluster)
         (void)driver_add_member(cluster->driver, id, &member, NULL, NULL);
         return;
     }
-}
-
-bool cluster_lists_keys(struct cluster *cluster)
-{
-    return driver_format(cluster->driver) >= FORMAT_WITH_KEYS ||
-           configuration_has_keys(driver_configuration(cluster->driver));
 }
 
 void cluster_peers_tick(struct cluster *cluster)

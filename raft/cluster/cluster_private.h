@@ -127,6 +127,7 @@ struct cluster_peer {
     struct position committed;   /* by its last status */
     char hint[CLUSTER_ADDR_MAX]; /* where others say that it is now (cluster_address.c); "" if nobody does */
     uint64_t hint_until;
+    uint64_t too_old_complain_at;
 };
 
 /* A long frame that is coming in. */
@@ -288,7 +289,8 @@ struct cluster {
     atomic_int room;      /* enum cluster_room */
     atomic_bool is_hindered, is_degraded;
     atomic_uint_least64_t refused_until, hears_leader_until; /* contact.h */
-    atomic_bool is_slow;                                     /* by the driver's word */
+    atomic_uint_least64_t hears_too_old_until;
+    atomic_bool is_slow;         /* by the driver's word */
     atomic_ullong blocked_since; /* the loop waits for the disk since then; 0: it does not */
     /* snapshots */
     pthread_mutex_t import_lock; /* guards the three below */
@@ -383,8 +385,11 @@ void cluster_note_close(struct cluster_note *note);
 
 /* ---- cluster_peers.c ---- */
 void cluster_peers_refresh(struct cluster *cluster);
-/* Whether members' keys may stand in the list of members. */
-bool cluster_lists_keys(struct cluster *cluster);
+/* Whether it has reported a format below FORMAT_OLDEST_PEER. Only its status is read then, and nothing is sent to it.
+ */
+bool cluster_peer_is_too_old(const struct cluster_peer *peer);
+/* Sends a frame, if there is a link and the peer is not too old. */
+bool cluster_peer_send(struct cluster *cluster, const char *node_id, uint8_t type, const void *payload, size_t len);
 /* Lets the net know the peers' addresses. */
 void cluster_peers_dial(struct cluster *cluster);
 void cluster_peers_tick(struct cluster *cluster);

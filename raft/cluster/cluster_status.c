@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What callers see of the loop's knowledge, and on_change. */
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/clock.h"
 #include "base/format.h"
@@ -162,7 +163,8 @@ static uint64_t epoch_of(const struct cluster *cluster, const struct driver_stan
     return restored > began ? restored : began;
 }
 
-/* A member that has not said what it reads may be old; but each has to read what the state has already. */
+/* A member that has not said what it reads may run the previous release; but each has to read what the state has
+ * already. */
 static uint8_t format_to_write(struct cluster *cluster)
 {
     struct store_position position;
@@ -291,5 +293,5 @@ int cluster_peek_members(const char *state_dir, struct cluster_member ret[CLUSTE
 uint8_t cluster_format(struct cluster *cluster)
 {
     uint8_t format = atomic_load(&cluster->format);
-    return format != 0 ? format : FORMAT_FIRST;
+    return MAX(format, FORMAT_OLDEST_PEER);
 }

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What the core sends, as bytes; with what it leaves out or says wrong put right. */
+#include <sys/param.h>
+
 #include "base/format.h"
 #include "raft/driver/driver_private.h"
 
@@ -7,11 +9,13 @@
 #define APPEND_BYTES_MAX   (1u << 20) /* more would hold up what others wait for; one entry goes alone, however big */
 #define SLOW_BYTES_PER_MS  (1u << 10) /* what the slowest link does: 8 Mbit/s */
 
-/* The newest form that a peer reads, as far as it said, and this node writes. */
+/*
+ * The newest form that a peer reads and this node writes; the oldest allowed until the peer says. A release that is too
+ * old cannot decode even that, so it never votes for this node or takes its entries.
+ */
 static uint8_t form_for(struct driver *driver, uint64_t id)
 {
-    uint8_t format = driver_peer(driver, id)->traits.format, newest = format_newest();
-    return format < FORMAT_FIRST ? FORMAT_FIRST : format < newest ? format : newest;
+    return MAX(FORMAT_OLDEST_PEER, MIN(driver_peer(driver, id)->traits.format, format_newest()));
 }
 
 uint8_t driver_format(struct driver *driver)

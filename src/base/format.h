@@ -5,7 +5,8 @@
  * A program reads all forms from the first to its newest. It writes an entry in the newest form that every member of
  * the cluster reads, and a message in the newest that its receiver reads; so versions may be mixed while they are
  * exchanged one after the other. Who changes a form adds one to FORMAT_NEWEST and goes on writing the old one when
- * asked to (docs/decisions/0012-formats.md).
+ * asked to (docs/decisions/0012-formats.md). Nothing is written below FORMAT_OLDEST_PEER, and a peer that reads less is
+ * refused.
  *
  *   2  the list of members has their keys (raft/driver/member.h); what clients store may be any JSON (base/json.h);
  *      the older versions of a transit key have records of their own (secrets/transit/key_store.c)
@@ -23,6 +24,8 @@
 #define COFFER_BASE_FORMAT_H
 
 #include <stdint.h>
+
+#include "base/err.h"
 
 #define FORMAT_FIRST       1
 #define FORMAT_OLDEST_PEER 8 /* that of the previous release, the only one that may run beside this one */
@@ -44,5 +47,7 @@
 
 /* FORMAT_NEWEST; a build with failpoints takes COFFER_TEST_FORMAT for it, to be the version after this one. */
 uint8_t format_newest(void);
+/* ERR_UNSUPPORTED, with the two ways to upgrade, if `format` is below FORMAT_OLDEST_PEER. `peer` begins the message. */
+int format_check_peer(uint8_t format, const char *peer, struct err *err) MUST_CHECK;
 
 #endif

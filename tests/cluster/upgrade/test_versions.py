@@ -11,7 +11,7 @@ from lib.process import wait_for
 
 pytestmark = pytest.mark.coffer_only
 
-NEWEST = 8  # src/base/format.h
+NEWEST = 9  # src/base/format.h
 NEXT = {"COFFER_TEST_FORMAT": str(NEWEST + 1)}
 
 
@@ -76,45 +76,6 @@ def test_the_old_version_refuses_what_only_the_next_reads_and_the_others_go_on(m
     assert read(mixed, "c") == "goes on"
 
 
-def test_the_keys_of_members_are_listed_once_all_nodes_read_them(nodes):
-    cluster = nodes.cluster(2, env={"COFFER_TEST_FORMAT": "1"}).ready()
-
-    def lists_keys():
-        return b" key=" in (cluster.nodes[0].data_dir / "raft/log/00000001.log").read_bytes()
-    exchange(cluster, cluster.nodes[0], {})
-    time.sleep(settings.PATIENCE)
-    assert not lists_keys(), "the other node could not read them"
-    exchange(cluster, cluster.nodes[1], {})
-    wait_for("they are listed", lists_keys)
-
-
-def test_json_that_an_old_version_cannot_read_is_taken_once_it_is_gone(nodes):
-    cluster = nodes.cluster(2, env={"COFFER_TEST_FORMAT": "1"}).ready()
-
-    def put(number):
-        return cluster.root.request("POST", "cubbyhole/a", raw=f'{{"n": {number}}}')
-
-    put(1.50).ok(204)
-    for node in cluster.nodes:
-        put("18446744073709551616").refused(400, "once no node of the cluster runs an older version")
-        exchange(cluster, node, {})
-    wait_for("all have said so", lambda: put("18446744073709551616").status == 204)
-
-
-def test_dev_stdout_is_refused_as_an_audit_path_while_a_node_could_not_open_it(nodes):
-    root = nodes.cluster(1, env={"COFFER_TEST_FORMAT": "6"}).ready().root
-    root.write("sys/audit/out", type="file", options={"file_path": "/dev/stdout"}).refused(400, "the audit path /dev/stdout")
-
-
-def test_a_policy_is_refused_while_a_node_could_not_parse_it(nodes) -> None:
-    root = nodes.cluster(1, env={"COFFER_TEST_FORMAT": "6"}).ready().root
-    for kind, policy in (("acl", 'path "a" { capabilities = ["read"] capabilities = ["list"] }'),
-                         ("acl", '{"path": {"a": {"capabilities": ["read",]}}}'),
-                         ("password", '{"length": 20, "rule": {"charset": {"charset": "ab"}},}')):
-        root.write(f"sys/policies/{kind}/a", policy=policy).refused(400, "once no node of the cluster runs an older version")
-    root.write("sys/policies/acl/a", policy='{"path": {"a,}": {"capabilities": ["read"]}}}').ok(204)
-
-
 def test_an_old_version_cannot_join_what_it_could_not_read(nodes):
     cluster = nodes.cluster(1, env=NEXT).ready()
     late = nodes.node(name="late")
@@ -123,27 +84,6 @@ def test_an_old_version_cannot_join_what_it_could_not_read(nodes):
                         leader_ca_cert=cluster.authority.ca_file.read_text()).ok(200)
     answer = late.client().write("sys/unseal", key=cluster.keys.shares[0])
     assert "start a newer version there" in answer.errors[0], answer
-
-
-def test_a_namespace_gets_a_seal_of_its_own_once_all_nodes_know_such(nodes):
-    cluster = nodes.cluster(2, env={"COFFER_TEST_FORMAT": "3"}).ready()
-
-    def make():
-        return cluster.root.write("sys/namespaces/team1", seal='seal "shamir" { shares = 1 threshold = 1 }')
-
-    for node in cluster.nodes:
-        make().refused(400, "once no node of the cluster runs an older version")
-        exchange(cluster, node, {})
-    wait_for("all have said so", lambda: make().status == 200)
-
-
-def test_require_groups_is_refused_while_a_node_would_ignore_it(nodes) -> None:
-    root = nodes.cluster(1, env={"COFFER_TEST_FORMAT": "6"}).ready().root
-    for path, body in (("ldap/config", {}), ("github/config", {"organization": "a", "organization_id": 1}),
-                       ("jwt/role/a", {"role_type": "jwt", "user_claim": "sub", "bound_subject": "a"})):
-        root.write(f"sys/auth/{path.split('/')[0]}", type=path.split("/")[0]).ok(204)
-        root.write(f"auth/{path}", **body, require_groups=True).refused(400, "once no node of the cluster runs an older version")
-        root.write(f"auth/{path}", **body, require_groups=False).ok(204)
 
 
 def test_each_member_shows_its_format_and_a_new_format_comes_with_a_new_version(nodes) -> None:

@@ -29,6 +29,7 @@
 #include "core/node/seal/seal.h"
 #include "core/node/seal/sealing.h"
 #include "core/node/state/drain.h"
+#include "raft/contact.h"
 
 #define ASK_AGAIN_MS 5000 /* when nothing has come for so long, */
 #define VAIN_MAX     12   /* so many times in a row at the most */
@@ -99,8 +100,7 @@ static bool put_awaited(struct core *core, struct buf *ret)
     if (json_array_size(core->options.retry_join) == 0 || core_standing(core) != CORE_UNINITIALIZED)
         return false;
     buf_puts(ret, "waiting for ");
-    json_array_foreach(core->options.retry_join, i, target)
-    {
+    json_array_foreach(core->options.retry_join, i, target) {
         const char *place = json_str(target, "leader_api_addr", "a node that auto_join finds");
         buf_printf(ret, "%s%s", i > 0 ? " or " : "", place);
     }
@@ -153,8 +153,7 @@ static int try_found(struct core *core, const json_t *found, node_attempt *attem
     json_t *member;
     size_t i;
     int rc = ERR_INVALID;
-    json_array_foreach((json_t *)found, i, member)
-    {
+    json_array_foreach((json_t *)found, i, member) {
         struct err why = {0};
         bool is_self = json_str_is(member, "leader_api_addr", core->options.api_addr);
         if (rc == OK || is_self || may_search(core) != OK)
@@ -405,6 +404,8 @@ static int join(struct core *core, struct joining *joining, const unsigned char 
     int rc = ask_patiently(core, joining, unseal_key, err);
     for (int vain = 0; rc == OK && !state_comes(core, joining->index, &is_vain);) {
         struct err again = {0};
+        if (cluster_check_peers(core->cluster, &again) != OK)
+            return err_set(err, ERR_INVALID, "cannot join: %s", err_text(&again));
         vain = is_vain ? vain + 1 : 0;
         if (vain > VAIN_MAX || is_ending(core))
             return err_set(err, ERR_TIMEOUT,
@@ -447,8 +448,7 @@ static bool try_all_targets(struct core *core, bool logs)
     struct err tls_error = {0};
     json_t *target;
     size_t i;
-    json_array_foreach(core->options.retry_join, i, target)
-    {
+    json_array_foreach(core->options.retry_join, i, target) {
         struct err err = {0};
         if (core_standing(core) != CORE_UNINITIALIZED ||
             try_target(core, target, join_through, &(bool){true}, &err) == OK)

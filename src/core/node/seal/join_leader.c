@@ -190,10 +190,19 @@ static uint8_t format_of(const json_t *params)
     return format < FORMAT_FIRST ? FORMAT_FIRST : format > UINT8_MAX ? UINT8_MAX : (uint8_t)format;
 }
 
+static int check_format(struct request *req, const char *node_id, uint8_t format)
+{
+    struct err err = {0};
+    if (format_check_peer(format, "the joining node", &err) == OK &&
+        cluster_check_reader(req->core->cluster, format, &err) == OK)
+        return OK;
+    log_warn("core", "refused to let node %s join: %s", node_id, err_text(&err));
+    return fail(req, ERR_INVALID, "%s", err_text(&err));
+}
+
 int join_answer(struct request *req, const json_t *params, json_t **ret_data)
 {
     json_t *join;
-    struct err err = {0};
     const char *node_id = json_str(params, "server_id", "");
     if (!is_node_id(node_id))
         return fail(req, ERR_INVALID, "server_id must be 1 to %d letters, digits, '.', '_' or '-'",
@@ -204,8 +213,8 @@ int join_answer(struct request *req, const json_t *params, json_t **ret_data)
     if (rc != OK || (rc = txn_get(req->txn, "core/join", &join)) != OK)
         return rc;
     rc = check_proof(req, params, join);
-    if (rc == OK && (rc = cluster_check_reader(req->core->cluster, format_of(params), &err)) != OK)
-        rc = fail(req, rc, "%s", err_text(&err));
+    if (rc == OK)
+        rc = check_format(req, node_id, format_of(params));
     if (rc == OK)
         rc = check_name(req, params);
     if (rc == OK)

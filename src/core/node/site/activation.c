@@ -216,7 +216,7 @@ int serve_hello(struct site_call *call)
     site_respond(call, "name", json_string(json_str(call->link, "name", "")));
     site_respond(call, "former_links", list_former_links(call->site));
     site_respond(call, "seal", seal_config(call->req->core));
-    site_respond(call, "format", json_integer(records.state.format));
+    site_respond(call, "format", json_integer(serve_format(records.state)));
     site_respond(call, "continues", json_boolean(serve_locate(call, &records, &position)));
     site_records_close(&records);
     return OK;

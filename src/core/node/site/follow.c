@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* follow.c — a secondary's leader fetches the primary's changes, and commits them with its new position. */
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/clock.h"
 #include "base/failpoint.h"
+#include "base/format.h"
 #include "base/log.h"
 #include "core/node/site/site_private.h"
 #include "storage/snapshot/restore.h"
@@ -88,15 +90,22 @@ static void note_heartbeat(struct follower *follower, const json_t *response, in
                                                            : 0;
 }
 
+int follow_check_format(struct core *core, int64_t format, struct err *err)
+{
+    if (format > cluster_format(core->cluster))
+        return err_set(err, ERR_UNSUPPORTED, "the primary writes a newer format: upgrade all nodes of this site");
+    return format_check_peer((uint8_t)MAX(format, 0), "a node of the primary", err);
+}
+
 static int check_response(struct core *core, const struct site_message *response, struct err *err)
 {
     if (json_str_is(response->head, "result", "diverged"))
         return err_set(err, ERR_CONFLICT,
                        "the primary's history does not include this site's data, which is kept. If the primary was "
                        "restored on purpose, join it again to replace the data. Otherwise, promote this site");
-    if (entry_format(response->body.data, response->body.len) > cluster_format(core->cluster))
-        return err_set(err, ERR_UNSUPPORTED, SITE_NEWER_FORMAT);
-    return OK;
+    return response->body.len > 0
+               ? follow_check_format(core, entry_format(response->body.data, response->body.len), err)
+               : OK;
 }
 
 int follow_call(struct follower *follower, const struct site_records *records, json_t *head,

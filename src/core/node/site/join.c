@@ -96,8 +96,9 @@ static int say_hello(struct join *join)
 {
     json_t *head = json_pack("{s:s, s:o}", "kind", "hello", "position", site_position_json(&join->records.position));
     int rc = ask_primary(join, head, HELLO_MS, &join->hello);
-    if (rc == OK && site_number(join->hello.head, "format") > request_format(join->req))
-        rc = fail(join->req, ERR_INVALID, SITE_NEWER_FORMAT);
+    struct err why = {0};
+    if (rc == OK && follow_check_format(join->req->core, site_number(join->hello.head, "format"), &why) != OK)
+        rc = fail(join->req, ERR_INVALID, "%s", err_text(&why));
     join->needs_copy =
         !json_flag(join->hello.head, "continues", false) || json_flag(join->records.site, "differs", false);
     return rc;

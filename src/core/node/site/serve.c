@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* serve.c — authenticates a request of another site, and passes it to its handler. */
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/clock.h"
 #include "base/encoding.h"
+#include "base/format.h"
 #include "core/node/site/site_private.h"
 
 #define UNKNOWN_LINK "the activation token is wrong or was already used, or the secondary was revoked"
@@ -23,6 +25,11 @@ static const struct {
 void site_respond(struct site_call *call, const char *name, json_t *new_value)
 {
     json_object_set_new(call->response.head, name, new_value);
+}
+
+uint8_t serve_format(struct store_position state)
+{
+    return MAX(state.format, FORMAT_OLDEST_PEER);
 }
 
 /* Only a secondary sends these requests, so a fresh nonce proves that the sender has not been promoted. */

@@ -71,7 +71,7 @@ static int send_slice(struct site_call *call, struct outgoing_copy *copy, unsign
     static const unsigned char none[STORE_KEY_SIZE];
     struct store_stats stats;
     peers_note(call, &copy->position);
-    entry_begin(&call->response.body, store_view_position(copy->view).format, 0);
+    entry_begin(&call->response.body, serve_format(store_view_position(copy->view)), 0);
     int rc = store_copy_slice(copy->view, key, SITE_BATCH_BYTES, &call->response.body, &call->req->err);
     bool is_last = memcmp(key, none, sizeof none) == 0;
     if (!is_last)

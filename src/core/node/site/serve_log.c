@@ -122,7 +122,7 @@ static const char *answer_fetch(struct site_call *call, struct store_view *view,
     peers_note(call, is_known ? &position : NULL);
     if (!is_known)
         return "diverged";
-    entry_begin(&call->response.body, records->state.format, 0);
+    entry_begin(&call->response.body, serve_format(records->state), 0);
     if (!add_entries(call, end.index, &position))
         return "copy";
     bool is_at_end = position.index == end.index;

@@ -32,8 +32,7 @@
 #define SITE_WAITING                                                                                                   \
     "the primary had an outage, and has no word from %s that it was not promoted. Until then, expired credentials "    \
     "stay alive and nothing is rotated. If it was not, end the wait with \"coffer operator raft quarantine revoke\""
-#define SITE_NEWER_FORMAT "the primary writes a newer format: upgrade all nodes of this site"
-#define SITE_MALFORMED    "the primary's response is malformed"
+#define SITE_MALFORMED "the primary's response is malformed"
 
 /* The last exchange between a secondary and its primary, as the secondary measured it. */
 struct heartbeat {
@@ -48,7 +47,7 @@ struct upstream {
     struct heartbeat heartbeat;
     char address[CLUSTER_ADDR_MAX];
     int64_t current_ms; /* like site_position.current_ms, which is updated less often */
-    struct err failure; /* the last attempt's error. ERR_CONFLICT: diverged; ERR_UNSUPPORTED: newer format */
+    struct err failure; /* the last attempt's error. ERR_CONFLICT: diverged; ERR_UNSUPPORTED: format */
     bool is_copying;
     bool has_ended; /* the primary responds, but was demoted */
     /* steady clock: when the last fetch was sent, if it confirmed a handover (handover.c); else 0 */
@@ -174,6 +173,8 @@ struct site_call {
     struct site_message response;
 };
 void site_respond(struct site_call *call, const char *name, json_t *new_value);
+/* The format that a secondary must read. That of a state is too low until this version first writes to it. */
+uint8_t serve_format(struct store_position state);
 int serve_hello(struct site_call *call);
 int serve_activate(struct site_call *call);
 int serve_fetch(struct site_call *call);
@@ -216,6 +217,8 @@ int slice_digest(struct store_view *view, unsigned char key[STORE_KEY_SIZE], cha
 /* One exchange with the primary, or a whole copy. Returns the milliseconds until the next. */
 int64_t follow_step(struct core *core, uint64_t epoch, const struct site_records *records);
 void follow_end(struct site *site);
+/* ERR_UNSUPPORTED if the primary writes a format that this site cannot read, or one of a release that is too old. */
+int follow_check_format(struct core *core, int64_t format, struct err *err) MUST_CHECK;
 /* Sends a request with heartbeat data added, and takes ownership of `head`. Errors as in upstream.failure. */
 int follow_call(struct follower *follower, const struct site_records *records, json_t *head,
                 struct site_message *ret_response, struct err *err) MUST_CHECK;
