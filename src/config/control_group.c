@@ -192,11 +192,6 @@ int control_group_parse(json_t *value, json_t *factors, struct err *err)
     return rc == OK ? OK : err_wrap(err, "control_group");
 }
 
-bool control_group_has_max_ttl(json_t *value)
-{
-    return json_object_get(single_block(value), "max_ttl") != NULL;
-}
-
 /* ---- Using them ---- */
 
 /* Returns false if an equal value was added before. */

@@ -23,8 +23,6 @@
 
 /* Appends to the array `factors`. value: as hcl_item_json() returns it. ERR_INVALID. */
 int control_group_parse(json_t *value, json_t *factors, struct err *err) MUST_CHECK;
-/* Members before FORMAT_2_6 cannot parse a control group that has it. */
-bool control_group_has_max_ttl(json_t *value);
 /* The factors that control a capability, without duplicates: a new array. */
 json_t *control_group_select(const json_t *factors, const char *capability);
 /* "2 of security or leads, and 1 of ops"; owned by the arena. */

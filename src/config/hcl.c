@@ -6,7 +6,6 @@
 
 #include "base/str.h"
 #include "base/utf8.h"
-#include "config/hcl_compat.h"
 #include "config/hcl_lex.h"
 #include "config/hcl_private.h"
 
@@ -266,7 +265,6 @@ static int join_list(struct parser *p, int depth, struct hcl_item *item, json_t 
     if (rc == OK && json_array_extend(list, item->value) != 0)
         rc = err_set(p->err, ERR_INVALID, "line %d: %s must be a list", item->line, item->key);
     json_decref(item->value);
-    p->hcl->new_syntax = "a list that is assigned twice in a rule";
     return rc;
 }
 
@@ -385,17 +383,6 @@ int hcl_parse(const char *text, size_t len, struct hcl **ret_hcl, struct err *er
     else
         hcl_free(hcl);
     return rc;
-}
-
-const char *hcl_find_new_syntax(const char *text)
-{
-    struct err err = {0};
-    struct hcl *hcl;
-    if (hcl_parse(text, strlen(text), &hcl, &err) != OK)
-        return NULL;
-    const char *syntax = hcl->new_syntax;
-    hcl_free(hcl);
-    return syntax;
 }
 
 const struct hcl_body *hcl_root(const struct hcl *hcl)

@@ -7,9 +7,6 @@
 
 #include "base/err.h"
 
-/* Names syntax in the text that nodes before FORMAT_2_5 cannot parse. NULL if there is none, or the text is invalid. */
-const char *hcl_find_new_syntax(const char *text);
-
 /*
  * ERR_INVALID, with the position, if an object in the JSON text has a key twice. hcl_parse() keeps only the last
  * value, whereas OpenBao merges lists and blocks.

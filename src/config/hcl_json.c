@@ -117,23 +117,20 @@ static bool is_last_token(const unsigned char *text, size_t len, size_t at)
 
 /*
  * HCL's dialect of JSON allows a comma after the last value. Replacing it with a space keeps the columns in error
- * messages right. Returns whether there was one.
+ * messages right.
  */
-static bool blank_trailing_commas(unsigned char *text, size_t len)
+static void blank_trailing_commas(unsigned char *text, size_t len)
 {
-    bool has_any = false, follows_value = false;
+    bool follows_value = false;
     for (size_t at = 0; at < len; at++) {
         unsigned char c = text[at];
         if (c == '"')
             at = skip_string(text, len, at);
-        if (c == ',' && follows_value && is_last_token(text, len, at)) {
+        if (c == ',' && follows_value && is_last_token(text, len, at))
             text[at] = ' ';
-            has_any = true;
-        }
         if (!is_blank(c))
             follows_value = strchr("{[,:", c) == NULL;
     }
-    return has_any;
 }
 
 int hcl_check_unique_keys(const char *json, size_t len, struct err *err)
@@ -155,8 +152,7 @@ int hcl_read_json(struct hcl *hcl, const char *text, size_t len, struct err *err
     json_t *value;
     struct buf copy = BUF_INIT;
     buf_put(&copy, text, len);
-    if (blank_trailing_commas(copy.data, len))
-        hcl->new_syntax = "a comma after the last value in JSON";
+    blank_trailing_commas(copy.data, len);
     int rc = json_parse(buf_str(&copy), len, &object, err);
     buf_close(&copy);
     if (rc != OK)

@@ -12,7 +12,6 @@ struct hcl {
     struct arena arena; /* names, labels, items; the values are jansson's */
     struct hcl_body root;
     bool is_json;
-    const char *new_syntax; /* see hcl_find_new_syntax() */
 };
 
 /* Room for one more item; what is outgrown stays in the arena until the end. */

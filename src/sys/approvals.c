@@ -4,7 +4,6 @@
 
 #include <string.h>
 
-#include "base/format.h"
 #include "base/json.h"
 #include "core/pipeline/verdict.h"
 #include "core/records/approval/approval.h"
@@ -344,8 +343,7 @@ int sys_control_group_config_read(struct request *req)
 
 int sys_control_group_config_write(struct request *req)
 {
-    int rc = request_require_format(req, FORMAT_2_5, "control_group");
-    return rc == OK && field_given(req, "max_ttl") ? approval_set_max_ttl(req, field_int(req, "max_ttl", 0)) : rc;
+    return field_given(req, "max_ttl") ? approval_set_max_ttl(req, field_int(req, "max_ttl", 0)) : OK;
 }
 
 int sys_control_group_config_delete(struct request *req)

@@ -7,7 +7,6 @@
 
 #include "sys/external_keys.h"
 
-#include "base/format.h"
 #include "base/json.h"
 #include "core/records/external_key/store.h"
 #include "external_key/device.h"
@@ -126,9 +125,7 @@ static int follow_config(struct request *req, struct external_key *key, void *ar
 int sys_external_config_write(struct request *req)
 {
     struct external_key key = {0};
-    int rc = request_require_format(req, FORMAT_2_6, "external keys");
-    if (rc == OK)
-        rc = req->operation == OP_PATCH ? external_key_find(req, capture(req, "config"), NULL, &key)
+    int rc = req->operation == OP_PATCH ? external_key_find(req, capture(req, "config"), NULL, &key)
                                         : external_config_load(req, capture(req, "config"), &key);
     const json_t *stored = key.config;
     if (rc == OK || rc == ERR_NOTFOUND)

@@ -74,8 +74,7 @@ int sys_password_write(struct request *req)
         return refuse(req, ERR_INVALID, "missing policy");
     if (password_policy_check(text, &err) != OK)
         return refuse(req, ERR_INVALID, err_text(&err));
-    int rc = password_require_format(req, text);
-    return rc == OK ? mount_put_new(req, path_of(req), json_pack("{s:s}", "policy", text)) : rc;
+    return mount_put_new(req, path_of(req), json_pack("{s:s}", "policy", text));
 }
 
 int sys_password_delete(struct request *req)

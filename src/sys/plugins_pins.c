@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* plugins_pins.c — sys/plugins/pins: one version for all mounts and connections of a plugin, in all namespaces. */
-#include "base/format.h"
 #include "base/json.h"
 #include "core/records/plugin/catalog.h"
 #include "core/records/plugin/uses.h"
@@ -81,8 +80,6 @@ int sys_plugin_pin_write(struct request *req)
     struct plugin_spec spec = {0};
     enum plugin_type type;
     int rc = sys_plugin_type(req, capture(req, "type"), &type);
-    if (rc == OK)
-        rc = request_require_format(req, FORMAT_2_2, "a pinned version");
     if (rc == OK)
         rc = find_version(req, type, &spec);
     if (rc == OK)

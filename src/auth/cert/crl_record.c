@@ -19,7 +19,6 @@
 #include <sys/param.h>
 
 #include "auth/cert/cert_private.h"
-#include "base/format.h"
 
 #define NONE (-1)
 
@@ -126,7 +125,7 @@ static void finish_scope(struct request *req, const struct filling *filling)
 void cert_crl_fill(struct request *req, STACK_OF(X509_CRL) * lists, json_t *record)
 {
     const struct filling filling = {json_object(), json_object(), json_object(), json_object()};
-    bool has_scope = request_format(req) >= FORMAT_2_6;
+    bool has_scope = true;
     for (int i = 0; i < sk_X509_CRL_num(lists); i++) {
         X509_CRL *list = sk_X509_CRL_value(lists, i);
         const char *issuer = cert_issuer_id(req, X509_CRL_get_issuer(list));

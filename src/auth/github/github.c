@@ -69,8 +69,6 @@ static int config_write(struct request *req)
     optional_fields_into(req, PARAMETERS(REQUIRE_GROUPS), config);
     rc = token_params_take(req, config, aliases);
     if (rc == OK)
-        rc = groups_check_setting(req);
-    if (rc == OK)
         rc = check_config(req, config);
     if (rc == OK && json_int(config, "organization_id", 0) == 0)
         rc = find_organization(req, config);

@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "auth/jwt/jwt_private.h"
-#include "base/format.h"
 #include "base/json.h"
 #include "core/engine/record.h"
 #include "core/engine/request.h"
@@ -148,7 +147,7 @@ static int check_browser(struct request *req, const json_t *role)
     if (json_array_size(json_list_at(role, "oauth2_metadata")) > 0)
         return fail(req, ERR_INVALID,
                     "oauth2_metadata is not supported: it would put secrets into metadata, which is logged");
-    return is_device ? request_require_format(req, FORMAT_2_2, "callback_mode=device") : OK;
+    return OK;
 }
 
 /* What would let somebody in who must not be is not there, or bound to something. */
@@ -230,16 +229,15 @@ static bool repeats_field(const struct request *req, const char *name, const jso
  * A read shows an imported role's flag as require_groups=true. Written back with its groups_claim, that changes
  * nothing. Written without it, it is the administrator's own choice, and makes the role require userinfo too.
  */
-static int take_require_groups(struct request *req, json_t *role, const json_t *before)
+static void take_require_groups(struct request *req, json_t *role, const json_t *before)
 {
     if (repeats_field(req, "groups_claim", json_object_get(before, "groups_claim")) &&
         repeats_field(req, REQUIRE_GROUPS, json_object_get(before, ROLE_REQUIRES_GROUPS)))
-        return OK;
+        return;
     if (import_is_caller(req) || field_given(req, REQUIRE_GROUPS))
         json_object_set_new(role, ROLE_REQUIRES_GROUPS, json_boolean(field_bool(req, REQUIRE_GROUPS, true)));
     if (!import_is_caller(req) && field_given(req, REQUIRE_GROUPS))
         json_object_set(role, ROLE_REQUIRES_USERINFO, json_object_get(role, ROLE_REQUIRES_GROUPS));
-    return groups_check_setting(req);
 }
 
 int jwt_role_write(struct request *req)
@@ -271,7 +269,7 @@ int jwt_role_write(struct request *req)
     if (rc == OK)
         rc = check_bounds(req, role);
     if (rc == OK)
-        rc = take_require_groups(req, role, before);
+        take_require_groups(req, role, before);
     note_rebinding(role, before);
     return rc == OK ? record_save(req, &jwt_role_records, name, role) : rc;
 }

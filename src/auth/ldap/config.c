@@ -273,8 +273,6 @@ int ldap_config_write(struct request *req)
     if (rc == OK)
         rc = check_pems(req, config);
     if (rc == OK)
-        rc = groups_check_setting(req);
-    if (rc == OK)
         rc = root_rotation_configure(req, LDAP_ROOT, ldap_rotation_obstacle(config));
     if (rc == OK)
         warn_of_filters(req);

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "core/engine/login_lookup.h"
 
-#include "base/format.h"
 #include "base/log.h"
 #include "core/engine/request.h"
 
@@ -43,11 +42,6 @@ int groups_incomplete(struct request *req, struct group_lookup *lookup, bool is_
     lookup->warning = arena_join(&req->arena, "groups may be missing: ", reason,
                                  ". An administrator can refuse such logins with " REQUIRE_GROUPS "=true.", NULL);
     return OK;
-}
-
-int groups_check_setting(struct request *req)
-{
-    return field_bool(req, REQUIRE_GROUPS, false) ? request_require_format(req, FORMAT_2_5, REQUIRE_GROUPS) : OK;
 }
 
 int groups_accept(struct request *req, const struct group_lookup *lookup)

@@ -46,9 +46,6 @@ int groups_unknown(struct request *req, const char *reason) MUST_CHECK;
 int groups_incomplete(struct request *req, struct group_lookup *lookup, bool is_required,
                       const char *reason) MUST_CHECK;
 
-/* Refuses a write that turns REQUIRE_GROUPS on while an older node, which would ignore it, is a member. */
-int groups_check_setting(struct request *req) MUST_CHECK;
-
 /*
  * Logs why a login or renewal at req->mount got no reliable answer. The core does this for failures with ERR_UPSTREAM
  * or ERR_UPSTREAM_BUSY. A method calls it itself if it returns another status, or continues despite the failure.

@@ -13,7 +13,5 @@
  * said, when there is no such policy.
  */
 int password_by_policy(struct request *req, const char *name, struct buf *ret_password) MUST_CHECK;
-/* Refuses the text of a password policy while some node of the cluster could not parse it. */
-int password_require_format(struct request *req, const char *text) MUST_CHECK;
 
 #endif

@@ -17,10 +17,7 @@ int static_index_add(struct request *req, const char *const *members, const char
 int static_index_remove(struct request *req, const char *const *members, const char *name,
                         const json_t *role) MUST_CHECK;
 
-/*
- * Adds the roles that older versions wrote to the index, but only once no node runs such a version. Commits, as
- * rotation_transact() does.
- */
+/* Adds the roles that older versions wrote to the index. Commits, as rotation_transact() does. */
 int static_index_build(struct request *req, const char *const *members) MUST_CHECK;
 
 /*

@@ -5,7 +5,6 @@
 #include <sys/param.h>
 
 #include "base/clock.h"
-#include "base/format.h"
 #include "base/json.h"
 #include "base/wait.h"
 #include "core/node/namespace/realm_seal.h"
@@ -464,9 +463,6 @@ static void reply_extended(struct request *req, json_t *outcomes)
                    "Unexpired leases and tokens that keep their end: %lld. Their renewal was refused, or needs the "
                    "client's certificate, another service or a plugin.",
                    (long long)n[NOT_RENEWED]);
-    if (request_format(req) < FORMAT_2_2)
-        reply_warn(req,
-                   "A node runs an older version, so credentials with an expiry time of their own are not extended.");
     reply_data(req, json_pack("{s:I, s:I, s:o}", "leases", n[KEPT], "renewed", n[RENEWED], "not_extended", lost));
 }
 

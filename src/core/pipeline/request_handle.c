@@ -11,7 +11,6 @@
 #include "core/records/namespace/namespace.h"
 #include "raft/cluster.h"
 #include "base/json.h"
-#include "base/format.h"
 #include "core/context/core_private.h"
 #include "core/engine/field.h"
 #include "core/pipeline/help/help.h"
@@ -24,25 +23,6 @@
 
 #define SHORT_RECORDS 2000      /* some milliseconds */
 #define LARGE_BYTES   (1 << 20) /* of JSON values: a millisecond or two to free */
-
-/*
- * A member of an older version may lead next, and reads what is stored with jansson alone. So nothing that this refuses
- * is taken until there is no such member.
- */
-static int check_members(struct request *req)
-{
-    if (json_is_plain(req->data) || cluster_format(req->core->cluster) >= FORMAT_ANY_JSON)
-        return OK;
-    char *text = json_format(req->data);
-    json_t *read = json_loads(text, JSON_ALLOW_NUL, NULL);
-    json_text_free(text);
-    if (read == NULL)
-        return fail(req, ERR_INVALID,
-                    "numbers of more than 64 bits and unpaired surrogates can be stored once no node of the cluster "
-                    "runs an older version");
-    json_decref(read);
-    return OK;
-}
 
 /* Taking access away always works, and the operator's routes, such as snapshots, are about the whole node. */
 static bool is_metered(const struct request *req)
@@ -70,8 +50,6 @@ static void handle(struct request *req)
     req->pipeline->is_handled = true;
     if (has_flag(req, ROUTE_BLOCKS) && req->token != NULL && req->token->num_uses != 0)
         rc = request_commit_use(req);
-    if (rc == OK)
-        rc = check_members(req);
     if (rc == OK)
         rc = field_convert(req);
     if (rc == OK)

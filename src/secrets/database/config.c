@@ -3,7 +3,6 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "base/format.h"
 #include "base/glob.h"
 #include "base/json.h"
 #include "base/secret.h"
@@ -237,8 +236,7 @@ static int check(struct request *req, const json_t *config)
     const char *plugin = json_str(config, "plugin_name", "");
     if (plugin[0] == '\0')
         return fail(req, ERR_INVALID, "empty plugin name");
-    int rc = database_driver_of(config)->check(req, config);
-    return rc == OK && database_is_plugin(config) ? request_require_format(req, FORMAT_EVENTS, "a plugin") : rc;
+    return database_driver_of(config)->check(req, config);
 }
 
 static int try_out(struct request *req, const json_t *config)

@@ -4,7 +4,6 @@
  * because the old server may still be running.
  */
 #include "import/import.h"
-#include "base/format.h"
 #include "base/json.h"
 #include "base/text.h"
 #include "core/engine/request.h"
@@ -119,9 +118,7 @@ static int import_static_role(struct import *import, const char *name, json_t *v
         json_object_set_new(role, "rotation_statements", json_array());
     struct request *req = import_request(import);
     req->path = arena_join(&req->arena, req->mount->path, "static-roles/", name, NULL); /* for the lease ID */
-    int rc = key_pair_is_wanted(role) ? request_require_format(req, FORMAT_2_2, CREDENTIAL_RSA) : OK;
-    if (rc == OK)
-        rc = database_static_take_over(req, name, role);
+    int rc = database_static_take_over(req, name, role);
     json_decref(role);
     if (rc == OK)
         import_count(import, "static roles");

@@ -7,8 +7,6 @@
  *
  *   "doubts"         {USERNAME: {SESSION_ID: true}}
  *   "doubted_since"  when the first of them were found
- *
- * An older leader ignores both, and repeats the revocation once.
  */
 #include <sys/param.h>
 

@@ -7,7 +7,6 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/format.h"
 #include "base/json.h"
 #include "core/engine/record.h"
 #include "core/engine/request.h"
@@ -65,8 +64,7 @@ int key_pair_check_role(struct request *req, const json_t *role)
         return fail(req, ERR_INVALID, "invalid format: it must be pkcs8");
     if (json_flag(role, "verify_password", false))
         return fail(req, ERR_INVALID, "verify_password must be false: the server cannot log in with a key");
-    int rc = request_require_format(req, FORMAT_2_2, CREDENTIAL_RSA);
-    return rc == OK ? check_connection(req, role) : rc;
+    return check_connection(req, role);
 }
 
 int key_pair_check_support(struct request *req, const struct database *database)

@@ -3,7 +3,6 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/format.h"
 #include "base/json.h"
 #include "core/engine/request.h"
 #include "secrets/database/database_private.h"
@@ -78,7 +77,7 @@ int response_fields_check(struct request *req, json_t *role)
         if (rc != OK)
             return rc;
     }
-    return request_require_format(req, FORMAT_2_5, "response_fields");
+    return OK;
 }
 
 /* ---- Responding ---- */

@@ -2,7 +2,6 @@
 /* role.c — which statements make a user, and how long he stays. */
 #include <string.h>
 
-#include "base/format.h"
 #include "base/json.h"
 #include "core/engine/event_outcome.h"
 #include "core/engine/lease.h"
@@ -78,7 +77,7 @@ static int check_object_owner(struct request *req, const json_t *role)
     if (!statements_are_blank(json_list_at(role, "revocation_statements")))
         return fail(req, ERR_INVALID,
                     "object_owner has no effect with revocation_statements: use REASSIGN OWNED in them");
-    return request_require_format(req, FORMAT_2_2, "object_owner");
+    return OK;
 }
 
 static bool only_revoke_privileges(struct request *req, const json_t *statements)

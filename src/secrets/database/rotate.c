@@ -10,7 +10,6 @@
 #include <string.h>
 
 #include "base/failpoint.h"
-#include "base/format.h"
 #include "base/json.h"
 #include "base/secret.h"
 #include "core/engine/event_outcome.h"
@@ -117,10 +116,10 @@ static int stage_one(struct request *req, struct change *change, const struct co
     return mount_put(req, connection->path, config);
 }
 
-/* An older version would show them among a plugin's settings. */
-static void remember_password(const struct request *req, json_t *config)
+/* A plugin's connection keeps no former passwords: they would count among its settings. */
+static void remember_password(json_t *config)
 {
-    if (database_is_plugin(config) || request_format(req) < FORMAT_2_2)
+    if (database_is_plugin(config))
         return;
     json_t *passwords = json_pack("[s]", json_str(config, "password", ""));
     json_array_extend(passwords, json_list_at(config, "former_passwords"));
@@ -134,7 +133,7 @@ static int activate_one(struct request *req, struct change *change, const struct
     json_t *config = connection->config;
     if (!is_staged(change, config) && !database_is_login(req, config, NULL, change->login))
         return OK;
-    remember_password(req, config);
+    remember_password(config);
     json_object_set_new(config, "password", json_string(change->password));
     json_object_del(config, "next_password");
     int rc = mount_put(req, connection->path, config);

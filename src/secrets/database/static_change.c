@@ -8,7 +8,6 @@
 #include "secrets/database/static_change.h"
 
 #include "base/failpoint.h"
-#include "base/format.h"
 #include "base/json.h"
 #include "base/log.h"
 #include "core/engine/event_outcome.h"
@@ -70,8 +69,6 @@ static int insert_unfinished(struct request *req, struct static_change *change)
 {
     int rc = static_change_insert(req, change);
     json_object_set_new(change->role, "next_is_first", json_true());
-    if (request_format(req) < FORMAT_2_2) /* older nodes expect every role to have a password */
-        json_object_set_new(change->role, "password", json_string(change->attempt.password));
     return rc;
 }
 

@@ -2,7 +2,6 @@
 /* static_role.c — the API of static roles: existing users whose passwords Coffer manages. rotate.h has the record. */
 #include <string.h>
 
-#include "base/format.h"
 #include "base/json.h"
 #include "base/text.h"
 #include "core/engine/event_outcome.h"
@@ -71,18 +70,6 @@ bool database_static_awaits_first(const json_t *role)
 
 /* ---- Writing ---- */
 
-static int check_format(struct request *req)
-{
-    static const char *const names[] = {"alternate_username", "skip_import_rotation", "verify_password",
-                                        "disable_automated_rotation"};
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
-        const json_t *value = json_object_get(req->fields, names[i]);
-        if (json_is_true(value) || json_string_length(value) > 0)
-            return request_require_format(req, FORMAT_2_2, names[i]);
-    }
-    return OK;
-}
-
 static int check_usernames(struct request *req, const json_t *role)
 {
     const char *names[2];
@@ -114,7 +101,7 @@ static void take_fields(struct request *req, json_t *role, bool is_new)
 static int take_given(struct request *req, json_t *role, bool is_new)
 {
     int rc = check_usernames(req, role);
-    if (rc != OK || (rc = check_format(req)) != OK)
+    if (rc != OK)
         return rc;
     take_fields(req, role, is_new);
     if (json_str(role, "db_name", "")[0] == '\0')

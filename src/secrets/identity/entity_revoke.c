@@ -2,7 +2,6 @@
 /* entity_revoke.c — revokes all credentials that an entity holds. */
 #include <string.h>
 
-#include "base/format.h"
 #include "base/json.h"
 #include "core/engine/warning_header.h"
 #include "core/records/credential/entity_sweep.h"
@@ -51,8 +50,6 @@ int entity_revoke(struct request *req)
     if (field_int(req, "delay", 0) < 0 || field_int(req, "delay", 0) > DELAY_MAX_S)
         return fail(req, ERR_INVALID, "delay must be between 0 and %d seconds", DELAY_MAX_S);
     int rc = entity_load_subject(req, &subject);
-    if (rc == OK)
-        rc = request_require_format(req, FORMAT_2_2, "revoking an entity");
     if (rc == OK && subject.entity != NULL) {
         json_object_set_new(subject.entity, "disabled", json_true());
         rc = save(req, ENTITY, subject.entity);

@@ -4,7 +4,6 @@
  */
 #include <string.h>
 
-#include "base/format.h"
 #include "base/json.h"
 #include "base/json_text.h"
 #include "core/engine/request.h"
@@ -28,8 +27,6 @@ static size_t bounded_length(const char *text)
 static const char *encode(struct request *req, const char *const parts[N_PARTS])
 {
     struct buf text = BUF_INIT;
-    if (request_format(req) < FORMAT_2_6) /* older members could not read the record */
-        return NULL;
     buf_puts(&text, "[");
     for (size_t i = 0; i < N_PARTS; i++) {
         json_put_comma(&text);

@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "base/clock.h"
-#include "base/format.h"
 #include "base/json.h"
 #include "base/json_text.h"
 #include "base/secret.h"
@@ -59,7 +58,7 @@ int kv_key_put(struct request *req, const char *path, const struct kv_key *key)
 {
     const struct kv_version *current = kv_key_version(key, key->current);
     struct kv_key stored = *key;
-    stored.is_scheduled = current != NULL && current->deleted_ns != 0 && request_format(req) >= FORMAT_2_2;
+    stored.is_scheduled = current != NULL && current->deleted_ns != 0;
     struct buf text = BUF_INIT;
     buf_reserve(&text, 256 + 64 * key->n_versions);
     kv_record_write(&text, &stored);

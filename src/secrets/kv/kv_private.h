@@ -105,7 +105,7 @@ int kv_key_erase(struct request *req, const struct kv_key *key) MUST_CHECK;
 
 /* ---- Who created or deleted a version (kv_attribution.c) ---- */
 
-/* As the record has it; owned by the request. NULL if there is no caller, or the cluster has an older member. */
+/* As the record has it; owned by the request. NULL if there is no caller. */
 const char *kv_attribution_of_caller(struct request *req);
 /* The same for Vault's {"actor", "operation", "entity_id"}, which may be NULL. */
 const char *kv_attribution_of_import(struct request *req, const json_t *source);

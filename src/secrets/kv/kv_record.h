@@ -5,8 +5,8 @@
  *     {"id", "current", "oldest", "created", "updated", "metadata_version", "custom": {…}, its limits,
  *      "versions": {"<number>": [created, deleted, destroyed, created_by, deleted_by]}}
  *
- * created_by and deleted_by are optional, and need FORMAT_2_6. Each is an attribution (kv_attribution.c), null, or 0
- * for the same as in the version before.
+ * created_by and deleted_by are optional. Each is an attribution (kv_attribution.c), null, or 0 for the same as in the
+ * version before.
  *
  * Times are in nanoseconds. An absent member is zero. Nearly every request reads this record, and every write changes
  * it. So it is parsed and written directly: a jansson tree would take about 80 allocations for ten versions.

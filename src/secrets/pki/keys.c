@@ -2,7 +2,6 @@
 /* keys.c — the keys of issuers: making one by itself, naming it, taking it away. */
 #include <string.h>
 
-#include "base/format.h"
 #include "secrets/pki/pki_private.h"
 
 json_t *key_describe(const json_t *item)
@@ -134,8 +133,7 @@ int key_take_external(struct request *req, const char **ret_ref, EVP_PKEY **ret_
                     json_object_get(req->captures, "exported") != NULL
                         ? "must specify \"external_key_ref\" on \"kms\"-typed generation requests"
                         : "\"external_key_ref\" is required for kms typed key generation");
-    int rc = request_require_format(req, FORMAT_2_6, "external keys");
-    return rc == OK ? external_key_public(req, *ret_ref, ret_key) : rc;
+    return external_key_public(req, *ret_ref, ret_key);
 }
 
 int pki_key_generate_external(struct request *req)

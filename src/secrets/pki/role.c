@@ -2,7 +2,6 @@
 /* role.c — what may stand in the certificates of somebody. A role is stored as it is shown. */
 #include <string.h>
 
-#include "base/format.h"
 #include "core/engine/lease.h"
 #include "core/engine/record.h"
 #include "secrets/pki/extensions.h"
@@ -86,23 +85,20 @@ static int take_subject_order(struct request *req, json_t *role)
     const char *order = field_str(req, "subject_order", NULL);
     if (order == NULL)
         return keep_subject_order(req, role);
-    bool is_legacy = strcmp(order, "legacy") == 0;
-    if (!is_legacy && order[0] != '\0' && strcmp(order, "standard") != 0)
+    if (order[0] != '\0' && strcmp(order, "legacy") != 0 && strcmp(order, "standard") != 0)
         return fail(req, ERR_INVALID, "subject_order must be standard or legacy");
     json_object_set_new(role, "subject_order", json_string(order));
-    return is_legacy ? request_require_format(req, FORMAT_2_2, "subject_order") : OK;
+    return OK;
 }
 
 static int take_outlives_token(struct request *req, json_t *role)
 {
     optional_fields_into(req, PARAMETERS("outlives_token"), role);
-    bool is_set = json_flag(role, "outlives_token", false);
-    int rc = is_set ? request_require_format(req, FORMAT_2_6, "outlives_token") : OK;
-    if (rc == OK && is_set && !json_flag(role, "generate_lease", false)) {
+    if (json_flag(role, "outlives_token", false) && !json_flag(role, "generate_lease", false)) {
         json_object_del(role, "outlives_token");
         reply_warn(req, "outlives_token is turned off, because it needs generate_lease");
     }
-    return rc == OK ? lease_check_outlives_token(req, role, "max_ttl") : rc;
+    return lease_check_outlives_token(req, role, "max_ttl");
 }
 
 /* A role that was stored with such a flaw can still be updated. */

@@ -156,7 +156,7 @@ struct backfill_page {
 static int backfill_step(struct request *req, void *arg)
 {
     const struct backfill_page *page = arg;
-    return acme_backfill_page(req, &page->backfill, page->serials, page->first, page->end);
+    return acme_backfill_page(req, page->serials, page->first, page->end);
 }
 
 static int backfill_pages(struct request *req, struct backfill_page *page, struct tidied *tidied)

@@ -9,7 +9,6 @@
 
 #include "base/cidr.h"
 #include "base/encoding.h"
-#include "base/format.h"
 #include "base/secret.h"
 #include "core/engine/lease.h"
 #include "secrets/ssh/ssh_private.h"
@@ -103,10 +102,8 @@ static int find_role(struct request *req, json_t **ret_role)
 
 static json_t *new_record(struct request *req, const char *user, const char *address)
 {
-    /* An older node would return the lease's ID to whoever verifies the password. */
-    const char *lease_id = request_format(req) >= FORMAT_2_5 ? lease_pending_id(req) : NULL;
     return json_pack("{s:s, s:s, s:s, s:s*}", "username", user, "ip", address, "role_name", capture(req, "role"),
-                     "lease", lease_id);
+                     "lease", lease_pending_id(req));
 }
 
 /* It comes to be by the request's own writes, so its lease counts with them. */

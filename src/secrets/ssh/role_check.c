@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "base/cidr.h"
-#include "base/format.h"
 #include "base/str.h"
 #include "core/engine/field.h"
 #include "core/engine/lease.h"
@@ -114,22 +113,16 @@ int ssh_role_check_ca(struct request *req, json_t *role)
     return rc;
 }
 
-/* An older leader would sign without a lease, and report a revocation that lists nothing. */
-static int check_lease_field(struct request *req, json_t *role, const char *name)
+static void drop_if_off(json_t *role, const char *name)
 {
-    if (json_flag(role, name, false))
-        return request_require_format(req, FORMAT_2_6, name);
-    json_object_del(role, name);
-    return OK;
+    if (!json_flag(role, name, false))
+        json_object_del(role, name);
 }
 
 int ssh_role_check_lease(struct request *req, json_t *role)
 {
-    int rc = check_lease_field(req, role, "generate_lease");
-    if (rc == OK)
-        rc = check_lease_field(req, role, "outlives_token");
-    if (rc != OK)
-        return rc;
+    drop_if_off(role, "generate_lease");
+    drop_if_off(role, "outlives_token");
     if (!json_flag(role, "generate_lease", false)) {
         if (json_flag(role, "outlives_token", false))
             reply_warn(req, "outlives_token has no effect without generate_lease");

@@ -3,12 +3,11 @@
  * key_store.c — stores a key as keys/NAME with its latest version, and versions/NAME/NUMBER for each earlier one. So
  * the cost of using a key does not grow with its rotations.
  *
- * In the old layout, keys/NAME contains all versions. It is written until all nodes support FORMAT_VERSIONS_APART.
- * After that, an old record is split when its key is changed, or by transit_tidy().
+ * In the old layout, keys/NAME contains all versions. Such a record is split when its key is changed, or by
+ * transit_tidy().
  */
 #include <string.h>
 
-#include "base/format.h"
 #include "base/json.h"
 #include "core/engine/request.h"
 #include "secrets/transit/transit_private.h"
@@ -93,8 +92,6 @@ int key_save(struct request *req, json_t *key)
     const char *path = key_path(req, json_str(key, "name", ""));
     int64_t latest = json_int(key, "latest_version", 0);
     int rc = OK;
-    if (!is_apart(key) && request_format(req) < FORMAT_VERSIONS_APART)
-        return mount_put(req, path, key);
     for (int64_t number = first_of(key); rc == OK && number < latest; number++)
         rc = save_version(req, key, number);
     if (rc != OK)
@@ -141,8 +138,6 @@ int transit_tidy(struct request *req)
 {
     json_t *done, *names, *name;
     size_t i;
-    if (request_format(req) < FORMAT_VERSIONS_APART)
-        return OK;
     int rc = mount_get(req, ALL_APART, &done);
     if (rc == OK)
         json_decref(done);

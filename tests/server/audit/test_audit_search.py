@@ -227,7 +227,8 @@ def test_a_mistake_is_not_taken_for_an_empty_result(scene: Scene) -> None:
     assert "no audit entries" in scene.run("-to-rotate", "-", stdin=f"{device_test}\nhello\n").stderr
 
 
-def test_the_log_of_the_last_release_is_searched_and_a_new_hmac_key_is_no_rotation(nodes: Any) -> None:
+@pytest.mark.upgrades
+def test_the_log_of_2_1_is_searched_and_a_new_hmac_key_is_no_rotation(nodes: Any) -> None:
     node = nodes.released("a63f8f64")
     node.enable_audit()
     scene = make_scene(node, node.root)
@@ -343,7 +344,7 @@ def test_a_path_leads_back_to_its_earlier_names_but_not_to_their_successors(scen
     assert "not in a pipe" in scene.run(f"-path={scene.kv}/c", "-", stdin=scene.node.audit_file.read_text()).stderr
 
 
-@pytest.mark.parametrize("release", [None, "a40ff679"])
+@pytest.mark.parametrize("release", [None, pytest.param("a40ff679", marks=pytest.mark.upgrades)])
 def test_a_moved_mount_is_followed(scene: Scene, nodes: Any, release: str | None) -> None:
     if release:
         node = nodes.released(release)

@@ -513,6 +513,7 @@ def test_an_empty_password_is_refused_whatever_deny_null_bind_says(server: Node,
         server.client().write(f"{mount}/login/ann", **body).refused(400, "zero length")
 
 
+@pytest.mark.upgrades
 def test_a_token_that_an_earlier_release_gave_for_an_empty_password_is_not_renewed(nodes, directory: Slapd) -> None:
     node = nodes.released("30cebe31")
     node.root.write("sys/auth/ldap", type="ldap").ok(204)

@@ -269,7 +269,8 @@ def test_diff_says_when_it_leaves_out_changes(team: Client) -> None:
     assert len(found["changes"]) == 500 and found["changes_truncated"]
 
 
-def test_users_and_tokens_of_the_last_release_are_found_and_get_explanations(nodes: Any) -> None:
+@pytest.mark.upgrades
+def test_users_and_tokens_of_2_1_are_found_and_get_explanations(nodes: Any) -> None:
     node = nodes.released("a63f8f64")
     put_policy(node.root, "p", {"kv/a": "read"})
     node.root.write("sys/auth/userpass", type="userpass").ok()

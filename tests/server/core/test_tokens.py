@@ -474,16 +474,13 @@ def accessors(root):
     return set(root.list("auth/token/accessors").ok(200).data["keys"])
 
 
+@pytest.mark.upgrades
 @pytest.mark.coffer_only
 def test_tokens_of_an_older_version_are_found_listed_counted_and_ended_like_new_ones(nodes):
-    node = nodes.node(env={"COFFER_TEST_FORMAT": "2"})
-    node.start()
-    root = node.ready().root
+    node = nodes.released("58f3790")
+    root = node.root
     old, old_short = create(root, ttl="1h"), create(root, ttl="1h")
-    del node.env["COFFER_TEST_FORMAT"]
-    node.restart()
-    node.unseal()
-    node.wait_active()
+    node.upgrade()
     new, new_short = create(root, ttl="1h"), create(root, ttl="1h")
     for auth in (old, new):
         assert as_token(node, auth).read("auth/token/lookup-self").ok(200).data["accessor"] == auth["accessor"]

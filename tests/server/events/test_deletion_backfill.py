@@ -47,6 +47,7 @@ def assert_deletions(root: Client, after: str, paths: list[str]) -> None:
         assert subscriber.paths_before(last) == []
 
 
+@pytest.mark.upgrades
 def test_secrets_of_an_earlier_release_are_told_at_a_full_quota_and_behind_a_seal(nodes) -> None:
     node, many = nodes.released("a63f8f64", faults=True), [f"{i % 3}/{i}" for i in range(300)]
     root = node.root
@@ -68,6 +69,7 @@ def test_secrets_of_an_earlier_release_are_told_at_a_full_quota_and_behind_a_sea
     assert_deletions(root, after, [f"{namespace}kv/data/{name}" for namespace, names in keys.items() for name in names])
 
 
+@pytest.mark.upgrades
 def test_the_next_leader_completes_the_scan(nodes) -> None:
     cluster = nodes.cluster(binary=released.binary("a63f8f64"), faults=True, env=ONE_RECORD_A_SECOND,
                             config_extra="request_forwarding = true").ready()

@@ -4,7 +4,6 @@ from typing import Any
 
 import pytest
 
-from lib import released
 from lib.approvals import GONE, NOT_YET, Held, Office, Person, controlled, factor, held
 from lib.client import Client
 from lib.importing import report_of, run_import, save, started
@@ -54,14 +53,3 @@ def test_imported_policies_keep_their_control_groups_and_pending_requests_are_dr
         bob.approve(request).ok(200)
         assert rita.unwrap(request).ok(200).data == {"x": "secret"}
         rita.client.write("kv/a", x="not controlled").ok(204)
-
-
-@pytest.mark.exhaustive
-def test_a_cluster_with_a_30cebe31_member_imports_no_control_group(nodes: Any) -> None:
-    bao, cluster = started(nodes.node(cls=Bao)), nodes.cluster(1, binary=released.binary("30cebe31"))
-    bao.root.write("sys/policies/acl/rita", policy=POLICY).ok()
-    new = cluster.add_node("new", binary=cluster.nodes[0].default_binary())
-    cluster.ready().hand_over(new)
-    refused = run_import(new, bao, save(bao))
-    assert refused.returncode != 0 and "older version" in refused.stderr, refused.stdout + refused.stderr
-    assert new.root.read("sys/policies/acl/rita").status == 404

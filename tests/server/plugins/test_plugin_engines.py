@@ -92,6 +92,7 @@ def test_options_that_the_plugin_refuses_are_not_stored(root: Client, at: str) -
     assert len(seen(root, at, "update")) == 1 and not root.read(f"sys/mounts/{at}").data["options"]
 
 
+@pytest.mark.upgrades
 def test_a_mount_that_its_plugin_refuses_says_why_to_those_who_may_use_it_until_it_is_tuned_back(nodes: Any) -> None:
     node, at = nodes.released("a63f8f64", config_extra=stanza("secret", "scripted", "scripted")), "refused"
     for path in (at, "keeps-it-running"):

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from lib import released
 from lib.plugin_programs import WITHOUT_OVERRIDE, install_read_only, sha256, stanza
 from lib.probe import Probe, declare
 
@@ -116,7 +117,7 @@ def test_a_plugin_that_writes_as_it_is_set_up_can_be_tuned(root: Client, unique:
 
 
 def test_a_mount_with_a_version_follows_its_stanza_up_but_not_down(nodes: Any) -> None:
-    node = nodes.released("a63f8f64", config_extra=declare("up", version=V1) + declare("down", version=V2))
+    node = nodes.released(released.PREVIOUS, config_extra=declare("up", version=V1) + declare("down", version=V2))
     for name, version in {"up": V1, "down": V2}.items():
         node.root.write(f"sys/mounts/{name}", type=name, config={"plugin_version": version}).ok(204)
     node.config_extra = declare("up", version=V2) + declare("down", version=V1)

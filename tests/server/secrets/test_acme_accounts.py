@@ -70,7 +70,7 @@ def stored(node: Node) -> set[str]:
 
 # ---- Real clients ----
 
-@pytest.mark.parametrize("issuer", ["coffer", "openbao", pytest.param("30cebe31", marks=pytest.mark.exhaustive),
+@pytest.mark.parametrize("issuer", ["coffer", "openbao", pytest.param("30cebe31", marks=pytest.mark.upgrades),
                                     pytest.param("vault", marks=pytest.mark.exhaustive)])
 def test_certbot_and_lego_renew_on_day_60_after_a_tidy(nodes: Any, resolver: str, tmp_path: pathlib.Path, issuer: str) -> None:
     """Each client has used up its external account binding, so neither could register again."""
@@ -104,7 +104,7 @@ def test_certbot_and_lego_renew_on_day_60_after_a_tidy(nodes: Any, resolver: str
 
 # ---- Tidy ----
 
-@pytest.mark.parametrize("release", [None, "30cebe31", pytest.param("58f3790", marks=pytest.mark.exhaustive)])
+@pytest.mark.parametrize("release", [None, pytest.param("30cebe31", marks=pytest.mark.upgrades), pytest.param("58f3790", marks=pytest.mark.upgrades)])
 def test_an_account_is_deleted_a_buffer_after_its_last_certificate_expires(nodes: Any, resolver: str, release: str | None) -> None:
     options = {"faults": True, "config_extra": RAW}
     node = nodes.released(release, **options) if release else started(nodes.node(**options))
@@ -127,21 +127,7 @@ def test_an_account_is_deleted_a_buffer_after_its_last_certificate_expires(nodes
     assert not exists(long) and stored(node) == set()
 
 
-def test_certificates_of_an_older_leader_count_during_a_rolling_upgrade(nodes: Any, resolver: str) -> None:
-    node = nodes.released("30cebe31", faults=True, env={"COFFER_TEST_FORMAT": "6"})
-    older, account = node.binary, register(node, enable_acme(node, dns_resolver=resolver))
-    node.upgrade()
-    tidy(node)
-    node.binary = older
-    go_to_day(node, 1)
-    issued(account)
-    node.binary = node.default_binary()
-    go_to_day(node, 60)
-    tidy(node)
-    assert exists(account)
-
-
-@pytest.mark.exhaustive
+@pytest.mark.upgrades
 def test_a_tidy_that_is_cancelled_amid_the_certificates_deletes_no_account_and_is_resumed(nodes: Any, resolver: str) -> None:
     node = nodes.released("30cebe31", faults=True, config_extra=RAW, env={"COFFER_FAILPOINTS": "pki.amid_tidying=sleep:2000"})
     directory = enable_acme(node, dns_resolver=resolver)
@@ -245,15 +231,3 @@ def test_new_orders_remove_expired_ones_without_a_tidy(nodes: Any, resolver: str
     node.faults.skip(2 * DAY)
     order, _ = account.order("www.example.test")
     assert account.post(f"{account.kid}/orders").json()["orders"] == [order["url"]]
-
-
-def test_an_older_leader_finds_finished_orders_during_a_rolling_upgrade(nodes: Any, resolver: str) -> None:
-    node = nodes.released("30cebe31", env={"COFFER_TEST_FORMAT": "6"})
-    older, account = node.binary, register(node, enable_acme(node, dns_resolver=resolver))
-    node.upgrade()
-    orders = [issued(account) for _ in range(2)]
-    node.binary = older
-    node.restart()
-    node.unseal()
-    node.wait_active()
-    assert [account.post(order["certificate"]).status_code for order in orders] == [200, 200]

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""On servers with unusual setups, a revocation either ends the login or warns that it may not have. It also achieves what earlier
-releases did.
+"""On servers with unusual setups, a revocation either ends the login or warns that it may not have. It also achieves what the
+previous release did.
 
 COFFER_BYSTANDER_SEEDS=1-100 tries more seeds.
 """
@@ -11,6 +11,7 @@ from typing import Any
 
 import pytest
 
+from lib import released
 from lib.client import Client
 from lib.databases import KINDS, PASSWORD, Database
 from lib.hosted_database import AUDIT_TRIGGER, MY_USER, PG_USER, FoldingRelay, Mount, withholding
@@ -115,17 +116,16 @@ def servers(request: pytest.FixtureRequest) -> Iterator[Database | ReplicatedMyS
 
 
 @pytest.fixture(scope="module")
-def releases(shared_nodes: Any) -> dict[str, Client]:
-    return {release: shared_nodes.released(release).root for release in ("a40ff679", "0533ff59")}
+def previous(shared_nodes: Any) -> Client:
+    return shared_nodes.released(released.PREVIOUS).root
 
 
 @pytest.mark.parametrize("seed", seeds("BYSTANDER", "1-5"))
-def test_a_login_ends_or_the_reply_says_so_and_no_release_did_more(root: Client, releases: dict[str, Client], servers: Database | ReplicatedMySQL,
-                                                                   unique: str, seed: int) -> None:
+def test_a_login_ends_or_the_reply_says_so_and_the_previous_release_did_no_more(
+        root: Client, previous: Client, servers: Database | ReplicatedMySQL, unique: str, seed: int) -> None:
     with contextlib.ExitStack() as stack:
         draw = random.Random(seed)
         scene = MySQLScene(servers, draw) if isinstance(servers, ReplicatedMySQL) else PostgreSQLScene(servers, draw, stack)
         achieved = scene.play(root, unique, stack)
         assert achieved >= {"issued", "login ended", "peer unharmed"} and achieved & {"session ended", "doubt reported"}
-        for release, client in releases.items():
-            assert achieved >= scene.play(client, f"{unique}_{release}", stack) - scene.excused, release
+        assert achieved >= scene.play(previous, f"{unique}_previous", stack) - scene.excused

@@ -147,7 +147,7 @@ def test_a_database_that_is_gone_keeps_the_doubt_but_does_not_keep_the_mount_fro
 
 @pytest.mark.exhaustive
 def test_an_expired_lease_is_kept_as_well_and_the_last_release_can_finish_it(nodes: Any, mysql: Server, stack: contextlib.ExitStack) -> None:
-    node = started(nodes.node(env={"COFFER_TEST_FORMAT": str(released.FORMATS["0c1b5559"])}))
+    node = started(nodes.node(env={"COFFER_TEST_FORMAT": str(released.FORMATS[released.PREVIOUS])}))
     mount = Mount(node.root, "db").connect(mysql, "coffer").role(WORKER)
     name, password, lease = mount.user()
     revoked = Call(stack, mysql, name, password)
@@ -155,7 +155,7 @@ def test_an_expired_lease_is_kept_as_well_and_the_last_release_can_finish_it(nod
     wait_for("the user is dropped", lambda: DOUBT in node.log_file.read_text() and name not in mysql.users(), timeout=30)
     node.stop()
     revoked.end()
-    node.binary = str(released.binary("0c1b5559"))
+    node.binary = str(released.binary(released.PREVIOUS))
     node.start()
     node.unseal()
     wait_for("the session and the lease are gone", lambda: not revoked.is_connected() and not has_lease(node.root, lease), timeout=30)

@@ -77,7 +77,8 @@ def test_a_user_is_dropped_although_two_thousand_others_have_privileges_on_its_t
         assert name not in database.users()
 
 
-def test_deleting_a_user_that_the_last_release_kept_mends_its_role(nodes: Any, postgresql: Database) -> None:
+@pytest.mark.upgrades
+def test_deleting_a_user_that_2_2_kept_mends_its_role(nodes: Any, postgresql: Database) -> None:
     node = nodes.released("a40ff679")
     mount = Mount(node.root, "db")
     name, password, lease = mount.connect(postgresql).role(ALL_TABLES).user()
@@ -310,6 +311,7 @@ def test_the_sessions_of_a_user_that_a_function_drops_end_or_are_reported(mount:
         assert "open sessions may go on" in mount.revoke(lease)
 
 
+@pytest.mark.upgrades
 def test_a_user_that_was_dropped_by_hand_counts_as_revoked_although_the_function_objects(nodes: Any, postgresql: Database) -> None:
     node = nodes.released("a63f8f64")
     mount = by_functions(Mount(node.root, "db"), postgresql, "svc")

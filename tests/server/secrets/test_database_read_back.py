@@ -55,7 +55,8 @@ def test_a_login_ends_on_a_server_that_folds_names(mount: Mount, postgresql: Dat
         assert "Warning" not in mount.revoke(lease) and name.lower() not in postgresql.users()
 
 
-def test_a_lease_of_the_last_release_warns_if_its_user_is_not_found(nodes: Any, postgresql: Database) -> None:
+@pytest.mark.upgrades
+def test_a_lease_of_2_3_warns_if_its_user_is_not_found(nodes: Any, postgresql: Database) -> None:
     node = nodes.released("0533ff59")
     with FoldingRelay(postgresql) as relay:
         mount = Mount(node.root, "db").connect(postgresql, connection_url=relay.url).role(PG_USER)
@@ -226,6 +227,7 @@ def test_a_role_can_let_sessions_finish(request: pytest.FixtureRequest, mount: M
 
 # ---- Read-only servers ----
 
+@pytest.mark.upgrades
 def test_a_user_on_a_reporting_replica_is_locked_out_at_once_and_dropped_with_the_setting(nodes: Any, replicated: ReplicatedMySQL) -> None:
     node, replica = nodes.released("a40ff679"), replicated.replica
     mount = Mount(node.root, "db").connect(replica, "admin").role(MY_USER)
@@ -303,6 +305,7 @@ def test_a_primary_that_is_read_only_by_default_issues_and_revokes(mount: Mount,
     assert postgresql.may(name, password) and "Warning" not in mount.revoke(lease) and name not in postgresql.users()
 
 
+@pytest.mark.upgrades
 def test_a_lease_of_2_3_does_not_end_at_a_primary_that_has_become_read_only(nodes: Any, postgresql: Database, fenced_url: str) -> None:
     node = nodes.released("0533ff59")
     mount = Mount(node.root, "db").connect(postgresql).role(PG_USER, revocation_statements=WRITING + 'DROP ROLE "{{name}}"')
@@ -323,6 +326,7 @@ def test_a_rotation_at_a_primary_that_is_read_only_by_default_needs_the_setting(
     assert postgresql.may("rotated", mount.client.read(f"{mount.path}/static-creds/s").ok(200).data["password"])
 
 
+@pytest.mark.upgrades
 def test_statements_that_overruled_a_read_only_default_on_2_2_end_its_leases(nodes: Any, postgresql: Database, fenced_url: str) -> None:
     node = nodes.released("a40ff679")
     mount = Mount(node.root, "db").connect(postgresql, connection_url=fenced_url)

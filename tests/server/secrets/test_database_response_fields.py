@@ -10,11 +10,9 @@ from typing import Any
 
 import pytest
 
-from lib import released
 from lib.client import Client
 from lib.databases import KINDS, Database
 from lib.node import Node
-from lib.process import wait_for
 from lib.production import Production
 from lib.rotation import Mount
 from lib.running import Run, client_env
@@ -144,18 +142,3 @@ def test_unknown_placeholders_bad_names_and_too_much_are_refused(root: Client, a
         root.write(f"{at}/roles/r", db_name="db", response_fields=fields).refused(400, why)
     root.read(f"{at}/roles/r").refused(404)
     root.write(f"{at}/roles/r", db_name="db", response_fields={f"{number:n>64}": "x" * 16384 for number in range(32)}).ok(204)
-
-
-def test_a_cluster_with_an_older_node_refuses_the_field(nodes: Any) -> None:
-    cluster = nodes.cluster(1, binary=released.binary("30cebe31"))
-    old = cluster.nodes[0]
-    new = cluster.add_node("new", binary=old.default_binary())
-    cluster.ready().hand_over(new)
-    unconnected(cluster.root, "db")
-    for path, role in ("db/roles/r", {"db_name": "db"}), ("db/static-roles/s", STATIC):
-        cluster.root.write(path, **role, response_fields={"host": "h"}).refused(400, "runs an older version")
-        cluster.root.write(path, **role, response_fields={}).ok(204)
-    old.binary = old.default_binary()
-    old.restart()
-    old.unseal()
-    wait_for("the leader knows of the upgrade", lambda: cluster.root.write("db/roles/r", response_fields={"host": "h"}).status == 204)

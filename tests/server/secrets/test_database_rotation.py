@@ -12,7 +12,7 @@ from typing import Any
 
 import pytest
 
-from lib import released, settings
+from lib import settings
 from lib.client import Answer, Client, NoAnswer
 from lib.databases import KINDS, PASSWORD, Database, PgBouncer, PostgreSQL
 from lib.node import Node
@@ -377,7 +377,7 @@ def test_a_deleted_connection_still_revokes_after_its_login_was_rotated(mount: M
 
 # ---- Time, and upgrades ----
 
-@pytest.mark.parametrize("release", [None, "a63f8f64"])
+@pytest.mark.parametrize("release", [None, pytest.param("a63f8f64", marks=pytest.mark.upgrades)])
 def test_a_static_role_that_missed_its_window_waits_for_the_next(nodes: Any, postgresql: Database, unique: str, release: str | None) -> None:
     node = nodes.released(release, faults=True) if release else started(nodes)
     mount, due = Mount(node.root, unique, postgresql), time.gmtime(time.time() + 7200)
@@ -397,9 +397,10 @@ def test_a_static_role_that_missed_its_window_waits_for_the_next(nodes: Any, pos
     assert postgresql.may(*mount.static())
 
 
+@pytest.mark.upgrades
 @pytest.mark.parametrize(("point", "path"), [("before_rotate", "rotate-root/db"), ("after_rotate", "rotate-root/db"),
                                              ("after_static_rotate", "rotate-role/app")])
-def test_a_rotation_that_the_last_release_began_is_finished(nodes: Any, postgresql: Database, unique: str, point: str, path: str) -> None:
+def test_a_rotation_that_2_1_began_is_finished(nodes: Any, postgresql: Database, unique: str, point: str, path: str) -> None:
     node = nodes.released("a63f8f64", faults=True, env={"COFFER_FAILPOINTS": f"database.{point}=kill"})
     mount = Mount(node.root, unique, postgresql)
     mount.static_role(rotation_period=0, rotation_schedule=f"0 {(time.gmtime().tm_hour + 12) % 24} * * *", rotation_window="1h").ok(204)
@@ -412,19 +413,8 @@ def test_a_rotation_that_the_last_release_began_is_finished(nodes: Any, postgres
     mount.write("rotate-root/db").ok(204)
     assert mount.issues() and not postgresql.may(mount.login, PASSWORD)
     second = mount.second_user()
-    wait_for("new fields are accepted", lambda: mount.static_role("new", username=second, verify_password=True).status == 204)
+    mount.static_role("new", username=second, verify_password=True).ok(204)
     mount.static_role("again").refused(400, "the static role app takes care")
-
-
-def test_fields_that_an_older_member_would_ignore_are_refused(nodes: Any, postgresql: Database, unique: str) -> None:
-    cluster = nodes.cluster(1, binary=released.binary("a63f8f64"))
-    new = cluster.add_node("new", binary=cluster.nodes[0].default_binary())
-    cluster.ready().hand_over(new)
-    mount = Mount(cluster.root, unique, postgresql)
-    for name, value in [("alternate_username", "b"), ("skip_import_rotation", True), ("disable_automated_rotation", True)]:
-        mount.static_role(**{name: value}).refused(400, name)
-    mount.static_role(skip_import_rotation=False).ok(204)
-    mount.static_role("again").refused(400, "takes care")
 
 
 # ---- Without an outage ----

@@ -8,7 +8,6 @@ from typing import Any
 
 import pytest
 
-from lib import released
 from lib.client import Client
 from lib.node import Node
 from lib.process import wait_for
@@ -106,25 +105,12 @@ def test_the_command_line_adds_its_rows_below_those_of_a_version(server: Node, u
     assert json.loads(lines[-1][17:]) == {**user[1], "operation": "create"}
 
 
-@pytest.mark.exhaustive
-def test_writers_are_recorded_only_once_no_member_is_of_2_5(nodes: Any) -> None:
-    cluster = nodes.cluster(3, binary=released.binary("0c1b5559")).ready()
-    older, newer = cluster.wait_leader(), cluster.standbys()[0]
-    mount(older.root)
-
-    def upgrade(node: Node) -> None:
-        node.binary = node.default_binary()
-        node.restart()
-        node.unseal()
-    upgrade(newer)
-    cluster.hand_over(newer)
-    newer.root.write("kv/data/a", data={"n": 1}).ok()
-    cluster.hand_over(older)
-    assert older.root.read("kv/data/a").ok(200).data["data"] == {"n": 1}
-    cluster.hand_over(newer)
-    for node in cluster.standbys():
-        upgrade(node)
-    root = cluster.wait_leader().root
-    wait_for("the format is raised", lambda: root.write("kv/data/b", data={}).ok() and history(root, "kv/metadata/b")[-1])
+@pytest.mark.upgrades
+def test_a_version_that_2_5_wrote_has_no_writer_but_gets_a_deleter(nodes: Any) -> None:
+    node = nodes.released("0c1b5559")
+    root = node.root
+    mount(root)
+    root.write("kv/data/a", data={"n": 1}).ok()
+    node.upgrade()
     root.delete("kv/data/a").ok()
     assert (history(root, "kv/metadata/a"), history(root, "kv/metadata/a", "deleted_by")) == ([None], [{"actor": "root", "operation": "delete"}])

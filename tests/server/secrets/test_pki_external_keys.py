@@ -11,7 +11,6 @@ from typing import Any
 import pytest
 from cryptography import x509
 
-from lib import released
 from lib.auto_seal import says
 from lib.importing import report_of, run_import, save, started
 from lib.key_devices import CONFIGS, Ca, Hsm, Kms, library_block, openssl, pem_of
@@ -247,18 +246,6 @@ def test_a_namespace_gets_only_its_own_keys_and_what_is_lent(site: Node, ca: Ca,
 def test_a_malformed_reference_is_refused(site: Node, unique: str, ref: str) -> None:
     site.root.write(f"sys/mounts/{unique}", type="pki").ok(204)
     site.root.write(f"{unique}/keys/generate/kms", external_key_ref=ref).refused(400)
-
-
-def test_a_cluster_with_a_node_of_2_5_refuses_external_keys(nodes: Any, kms: Kms) -> None:
-    cluster = nodes.cluster(2, binary=released.binary("0c1b5559")).ready()
-    new = cluster.standbys()[0]
-    new.binary = new.default_binary()
-    new.restart()
-    new.unseal()
-    cluster.hand_over(new)
-    cluster.root.write(f"{CONFIGS}/a", **kms.config).refused(400, "external keys")
-    cluster.root.write("sys/mounts/pki", type="pki").ok(204)
-    cluster.root.write("pki/root/generate/kms", common_name="A", external_key_ref="a:b").refused(400, "external keys")
 
 
 def test_the_import_keeps_an_issuer_with_a_pkcs11_key_and_names_what_is_missing(nodes: Any, tmp_path: pathlib.Path) -> None:

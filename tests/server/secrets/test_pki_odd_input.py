@@ -207,6 +207,7 @@ def test_a_subject_has_no_repeated_or_empty_values(ca: Client, units: Any, subje
     assert parsed(issue_by_role(ca, ou=units, organization="o")).subject.rfc4514_string() == subject
 
 
+@pytest.mark.upgrades
 def test_an_odd_ca_and_odd_roles_of_an_earlier_release_go_on_issuing(nodes: Any) -> None:
     node = nodes.released("a63f8f64")
     flaws = {"ext_key_usage_oids": f"2.25.{2**127}", "key_usage": "EncipherOnly", "policy_identifiers": f"2.25.{2**140}"}

@@ -15,7 +15,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives.asymmetric.utils import decode_dss_signature, encode_dss_signature
 from cryptography.hazmat.primitives.serialization import Encoding, load_pem_private_key
 
-from lib import addresses, released
+from lib import addresses
 from lib.acme import ADDRESS, Account, b64, enable_acme, issued
 from lib.authenticator import App
 from lib.client import Answer, Client
@@ -193,21 +193,7 @@ def test_outlives_token_needs_a_lease_a_maximum_and_an_entity(team: Team) -> Non
     assert "outlives_token is turned off" in warning_of(unstored) and "outlives_token" not in team.admin.read("pki/roles/own").data
 
 
-def test_outlives_token_is_refused_until_the_last_0c1b5559_member_is_upgraded(nodes: Any) -> None:
-    cluster = nodes.cluster(1, binary=released.binary("0c1b5559"))
-    old, new = cluster.nodes[0], cluster.add_node("new", binary=cluster.nodes[0].default_binary())
-    cluster.ready().hand_over(new)
-    new.root.write("sys/mounts/pki", type="pki").ok()
-    new.root.write("pki/roles/r", generate_lease=True, max_ttl="1h", outlives_token=False).ok(200)
-    new.root.patch("pki/roles/r", outlives_token=True).refused(400, "runs an older version")
-    new.root.write("pki/roles/r", max_ttl="1h", **ROLES["own"]).refused(400, "runs an older version")
-    old.binary = old.default_binary()
-    old.restart()
-    old.unseal()
-    wait_for("the leader knows of the upgrade", lambda: cluster.wait_leader().root.patch("pki/roles/r", outlives_token=True).status == 200)
-
-
-@pytest.mark.exhaustive
+@pytest.mark.upgrades
 def test_a_certificate_that_0c1b5559_revoked_with_its_entity_logs_in_only_until_the_upgrade(nodes: Any, tmp_path: pathlib.Path) -> None:
     team = Team(nodes.released("0c1b5559"), "team", tmp_path)
     hers = team.issue("leased").identity

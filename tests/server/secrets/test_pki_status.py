@@ -89,6 +89,7 @@ def test_only_what_is_unchanged_gets_304(client: Client) -> None:
         pki.get(path, date).ok(200)
 
 
+@pytest.mark.upgrades
 def test_a_mount_of_an_earlier_release_gets_304(nodes: Any) -> None:
     node = nodes.released("a63f8f64")
     pki = Pki(node.root)

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from lib import openssh, released, rotation
+from lib import openssh, rotation
 from lib.client import Answer, Client
 from lib.node import Node
 from lib.openssh import listed, serial, sign
@@ -172,22 +172,3 @@ def test_a_prefix_lists_all_its_certificates_until_an_hour_after_they_expire(nod
     node.wait_active()
     wait_for("the old entries are deleted", lambda: sum("/revoked/" in name for name in records(root)) == 1, timeout=60, every=0.5)
     assert listed(root) == {long}
-
-
-def test_the_lease_settings_are_refused_until_the_last_node_is_upgraded(nodes: Any) -> None:
-    cluster = nodes.cluster(1, binary=released.binary("0c1b5559"))
-    new = cluster.add_node("node2", binary=None)
-    cluster.ready()
-    openssh.mount(cluster.root)
-    cluster.hand_over(new)
-    for field in ("generate_lease", "outlives_token"):
-        cluster.root.write("ssh/roles/ops", **{field: True}).refused(400, field)
-        cluster.root.write("ssh/roles/ops", **{field: False}).ok(204)
-    assert sign(cluster.root).lease_id == "" and listed(cluster.root) == set()
-
-    old = cluster.nodes[0]
-    old.binary = old.default_binary()
-    old.restart()
-    old.unseal()
-    wait_for("the cluster accepts the field", lambda: cluster.root.write("ssh/roles/ops", generate_lease=True).status == 204, timeout=30)
-    assert sign(cluster.root).lease_id

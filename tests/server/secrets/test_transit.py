@@ -361,11 +361,10 @@ def test_a_key_costs_the_same_however_often_it_was_rotated(server, root, transit
         assert old < 2 * young + 0.3
 
 
+@pytest.mark.upgrades
 def test_a_key_that_was_stored_in_one_piece_is_used_rotated_and_taken_apart(nodes):
-    """As versions before form 2 of the log did, and as all do until the last of them is exchanged."""
-    node = nodes.node(config_extra="raw_storage_endpoint = true", env={"COFFER_TEST_FORMAT": "1"})
-    node.start()
-    root = node.ready().root
+    node = nodes.released("58f3790", config_extra="raw_storage_endpoint = true")
+    root = node.root
     root.write("sys/mounts/transit", type="transit").ok(204)
     stored = f"sys/raw/logical/{root.read('sys/mounts/transit').ok(200).data['uuid']}"
     texts = {}
@@ -380,7 +379,7 @@ def test_a_key_that_was_stored_in_one_piece_is_used_rotated_and_taken_apart(node
         use(name)
     assert root.list(f"{stored}/versions").status == 404
     node.stop()
-    del node.env["COFFER_TEST_FORMAT"]
+    node.binary = node.default_binary()
     node.env["COFFER_FAILPOINTS"] = "rotator.look_often=error"
     node.start()
     node.unseal()

@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "base/budget.h"
-#include "base/format.h"
 #include "base/glob.h"
 #include "base/json.h"
 #include "base/str.h"
@@ -142,9 +141,6 @@ int events_grant(struct request *req, const struct events_query *query)
 {
     uint32_t tag;
     int rc = check_query(req, query);
-    if (rc == OK && request_format(req) < FORMAT_EVENTS)
-        return fail(req, ERR_UNAVAILABLE,
-                    "events need the upgrade to be finished: a node of the cluster runs an older version");
     if (rc == OK)
         rc = event_id_cluster_tag(req->core, &tag);
     return rc == OK ? reply_to_query(req, query, tag) : rc;

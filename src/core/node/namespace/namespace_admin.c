@@ -5,7 +5,6 @@
 
 #include "base/encoding.h"
 #include "base/failpoint.h"
-#include "base/format.h"
 #include "base/json.h"
 #include "base/secret.h"
 #include "core/node/namespace/namespace_end.h"
@@ -145,8 +144,6 @@ static int new_id(struct request *req, const char **ret_id)
 
 static int check_new(struct request *req, const char *name)
 {
-    if (request_format(req) < FORMAT_NAMESPACES)
-        return fail(req, ERR_INVALID, "namespaces can be created once no node of the cluster runs an older version");
     int rc = check_name(req, name);
     if (rc == OK)
         rc = namespace_check_room(req);
@@ -222,10 +219,6 @@ int namespace_create_sealed(struct request *req, const char *name, const json_t 
                             const struct realm_order *order, const json_t **ret_record, json_t **ret_shares)
 {
     int rc = check_new(req, name);
-    if (rc == OK && request_format(req) < FORMAT_REALMS)
-        return fail(
-            req, ERR_INVALID,
-            "namespaces with a seal of their own can be created once no node of the cluster runs an older version");
     return rc == OK ? create_sealed(req, name, metadata, order, ret_record, ret_shares) : rc;
 }
 

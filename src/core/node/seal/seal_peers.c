@@ -40,7 +40,7 @@ static const char *find_objection(struct core *core, const char *node_id, const 
     unsigned configured = is_current ? report.data[sizeof record] : 0;
     buf_close(&report);
     if (!is_current)
-        return needs_all ? "has not reported its seals: it is down, or runs an older version" : NULL;
+        return needs_all ? "has not reported its seals: it may be down" : NULL;
     return configured & dropped ? "is configured otherwise. Give all nodes the same seals" : NULL;
 }
 

@@ -5,7 +5,6 @@
 
 #include "base/api_path.h"
 #include "base/encoding.h"
-#include "base/format.h"
 #include "base/json.h"
 #include "base/str.h"
 #include "core/engine/carried.h"
@@ -119,7 +118,7 @@ static json_t *describe_requester(const struct request *req)
     json_object_update_new(requester, json_pack("{s:O, s:s, s:I}", "policies", token->policies, "stored_token",
                                                 token->is_batch ? token->parent : token->hash, "batch_expires",
                                                 (json_int_t)(token->is_batch ? token->expires_s : 0)));
-    if (token->is_batch && request_format(req) >= FORMAT_2_6)
+    if (token->is_batch)
         json_object_set_new(requester, "batch_token", json_string(token->hash));
     return requester;
 }

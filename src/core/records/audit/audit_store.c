@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "base/encoding.h"
-#include "base/format.h"
 #include "base/json.h"
 #include "base/log.h"
 #include "base/secret.h"
@@ -196,14 +195,6 @@ static int add_device(struct request *req, json_t *table, const char *path, cons
     return rc;
 }
 
-/* An older node cannot open that path, and so could not serve after a failover. */
-static int check_members_can_open(struct request *req, const json_t *params)
-{
-    bool is_new_spelling = json_str_is(params, "type", "file") &&
-                           strcmp(audit_path_of(json_map_at(params, "options")), AUDIT_DEV_STDOUT) == 0;
-    return is_new_spelling ? request_require_format(req, FORMAT_2_5, "the audit path " AUDIT_DEV_STDOUT) : OK;
-}
-
 int audit_enable(struct request *req, const char *path, const json_t *params)
 {
     return audit_take_over(req, path, params, NULL);
@@ -212,9 +203,7 @@ int audit_enable(struct request *req, const char *path, const json_t *params)
 int audit_take_over(struct request *req, const char *path, const json_t *params, const char *salt)
 {
     json_t *table;
-    int rc = check_members_can_open(req, params);
-    if (rc == OK)
-        rc = load(req, &table);
+    int rc = load(req, &table);
     if (rc == OK)
         rc = add_device(req, table, path, params);
     if (rc != OK)

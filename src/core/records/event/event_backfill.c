@@ -13,7 +13,6 @@
 
 #include "base/clock.h"
 #include "base/failpoint.h"
-#include "base/format.h"
 #include "base/json.h"
 #include "core/context/core_private.h"
 #include "core/engine/event_schedule.h"
@@ -54,12 +53,12 @@ static int start_job(struct request *req, const char *uuid, int64_t since_ns)
 
 int event_backfill_skip_realm(struct request *req)
 {
-    return request_format(req) >= FORMAT_2_2 ? txn_put(req->txn, STARTED, json_true()) : OK;
+    return txn_put(req->txn, STARTED, json_true());
 }
 
 int event_backfill_is_needed(struct request *req, bool *ret_is_needed)
 {
-    int rc = request_format(req) >= FORMAT_2_2 ? txn_has(req->txn, STARTED) : OK;
+    int rc = txn_has(req->txn, STARTED);
     *ret_is_needed = rc == ERR_NOTFOUND;
     return rc == ERR_NOTFOUND ? OK : rc;
 }
@@ -89,13 +88,7 @@ static bool can_backfill(const struct mount *mount)
 
 int event_backfill_start_mount(struct request *req, const struct mount *mount)
 {
-    /*
-     * While the cluster uses an older storage format, do nothing: the search of the whole realm will find the mount
-     * later.
-     */
-    if (request_format(req) < FORMAT_2_2 || !can_backfill(mount))
-        return OK;
-    return start_job(req, mount->uuid, request_time_ns(req));
+    return can_backfill(mount) ? start_job(req, mount->uuid, request_time_ns(req)) : OK;
 }
 
 /* ---- Shared by both kinds of job ---- */

@@ -8,7 +8,6 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "base/format.h"
 #include "base/json.h"
 #include "base/secret.h"
 #include "core/engine/event.h"
@@ -75,8 +74,6 @@ static int save_with_new_timer(struct request *req, const char *name, json_t *ev
 int event_schedule(struct request *req, const char *name, int64_t when_s, const char *type, const char *path)
 {
     json_t *event;
-    if (request_format(req) < FORMAT_2_2) /* an older leader would not keep the record up to date */
-        return OK;
     int rc = load_scheduled_event(req, name, &event);
     if (rc != OK)
         return rc;

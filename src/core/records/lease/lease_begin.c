@@ -5,7 +5,6 @@
 
 #include "base/duration.h"
 #include "base/failpoint.h"
-#include "base/format.h"
 #include "base/json.h"
 #include "base/secret.h"
 #include "core/context/core_private.h"
@@ -80,10 +79,9 @@ int lease_check_outlives_token(struct request *req, json_t *role, const char *ma
         json_object_del(role, "outlives_token");
         return OK;
     }
-    int rc = request_require_format(req, FORMAT_2_5, "outlives_token");
-    if (rc == OK && json_int(role, max_ttl_field, 0) <= 0)
+    if (json_int(role, max_ttl_field, 0) <= 0)
         return fail(req, ERR_INVALID, "outlives_token needs a %s in the role", max_ttl_field);
-    return rc;
+    return OK;
 }
 
 static int check_begin(struct request *req, const struct lease_terms *terms)

@@ -2,7 +2,6 @@
 /* lease_grace.c — leases that a forced promotion (grace.h) or the end of a quarantine has extended. */
 #include <sys/param.h>
 
-#include "base/format.h"
 #include "base/json.h"
 #include "base/log.h"
 #include "core/records/expiry/grace.h"
@@ -74,8 +73,7 @@ int lease_apply_grace(struct request *req, struct lease *lease)
 
 void lease_note_extension(struct request *req, struct lease *lease)
 {
-    if (request_format(req) >= FORMAT_2_2) /* an older leader would revoke a lease that is due before its end */
-        json_object_set_new(lease->record, "extended", json_integer(lease_now_s(req)));
+    json_object_set_new(lease->record, "extended", json_integer(lease_now_s(req)));
 }
 
 /* The last time that the lease may have been extended without updating the credential in the external service; or 0. */

@@ -6,7 +6,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/format.h"
 #include "base/json.h"
 #include "core/records/lease/lease_private.h"
 #include "core/records/mount/mount.h"
@@ -123,14 +122,13 @@ static int rename_timer(struct request *req, const struct renaming *renaming, co
     return rc == OK ? lease_take_over(req, json_incref(renamed)) : rc;
 }
 
-/* Older members would not find a timer under its new ID. */
 static int rename_page(struct request *req, void *arg)
 {
     struct renaming *renaming = arg;
     const char *root = arena_join(&req->arena, LEASE_ID_DIR, renaming->from, NULL);
     struct txn_iterator it = {req->txn, root, renaming->after, .page = RENAMED_AT_ONCE, .is_deep = true};
     renaming->last[0] = '\0';
-    while (request_format(req) >= FORMAT_2_6 && it.n < it.page && txn_next(&it)) {
+    while (it.n < it.page && txn_next(&it)) {
         snprintf(renaming->last, sizeof renaming->last, "%s", it.name);
         it.rc = rename_timer(req, renaming, it.name);
     }

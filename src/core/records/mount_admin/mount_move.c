@@ -5,7 +5,6 @@
 
 #include "base/budget.h"
 #include "base/failpoint.h"
-#include "base/format.h"
 #include "base/json.h"
 #include "base/log.h"
 #include "base/secret.h"
@@ -271,9 +270,6 @@ int mount_move(struct request *req, const char *from, const char *to, const char
     if (rc != OK)
         return rc;
     bool is_leaving = !namespace_is_same(source.namespace, target.namespace);
-    if (is_leaving && request_format(req) < FORMAT_MOUNTS_LEAVE)
-        return fail(req, ERR_INVALID,
-                    "mounts can be moved to other namespaces once no server of the cluster has an older version");
     struct mount_moving job = {.namespace_id = source.namespace->id,
                                .from = source.path,
                                .into = is_leaving ? target.namespace->id : NULL,

@@ -4,7 +4,6 @@
  */
 #include <string.h>
 
-#include "base/format.h"
 #include "base/json.h"
 #include "base/log.h"
 #include "core/context/core.h"
@@ -49,8 +48,6 @@ int mount_choose_plugin(struct request *req, enum engine_kind kind, const char *
         *ret_plugin = NULL;
         return OK;
     }
-    if (rc == OK)
-        rc = request_require_format(req, FORMAT_EVENTS, "a plugin");
     if (rc != OK)
         return as_invalid(req, rc);
     /*

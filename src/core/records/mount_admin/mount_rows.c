@@ -8,7 +8,6 @@
 #include <assert.h>
 #include <string.h>
 
-#include "base/format.h"
 #include "base/json.h"
 #include "base/secret.h"
 #include "core/context/core_private.h"
@@ -200,7 +199,7 @@ static int put_change(struct request *req, const struct change *change)
     const struct mount_table *table = change->table;
     json_t *marks = table != NULL ? table->marks : NULL;
     size_t n = (table != NULL ? table->n : 0) + (change->row != NULL) - (change->old != NULL);
-    bool is_split = n > TOGETHER_MAX && request_format(req) >= FORMAT_MOUNTS_APART;
+    bool is_split = n > TOGETHER_MAX;
     if (is_split && marks != NULL)
         return put_changed_part(req, change);
     json_t *rows = changed_rows(change, 0, table != NULL ? table->n_parts : 0);

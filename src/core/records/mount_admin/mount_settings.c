@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "base/duration.h"
-#include "base/format.h"
 #include "base/json.h"
 #include "base/str.h"
 #include "core/context/core_private.h"
@@ -133,8 +132,6 @@ static int read_alias_case(struct request *req, const json_t *params, json_t *ro
     json_t *value = is_given ? field_to_bool(given) : json_boolean(!ignores_case);
     if (value == NULL)
         return fail(req, ERR_INVALID, CASE_SENSITIVE_ALIAS " must be true or false");
-    if (is_given && json_is_true(value) && request_require_format(req, FORMAT_EVENTS, CASE_SENSITIVE_ALIAS) != OK)
-        return ERR_INVALID;
     if (!ignores_case)
         json_object_set_new(json_map_at(row, "config"), CASE_SENSITIVE_ALIAS, value);
     else if (json_is_true(value))

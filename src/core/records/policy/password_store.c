@@ -1,9 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "core/engine/password_store.h"
 
-#include "base/format.h"
 #include "base/json.h"
-#include "config/hcl_compat.h"
 #include "core/records/mount/mount.h"
 #include "core/records/policy/password.h"
 #include "storage/txn/txn.h"
@@ -32,12 +30,6 @@ static int load(struct request *req, const char *name, const char **ret_text)
     request_own(req, record);
     *ret_text = json_str(record, "policy", "");
     return OK;
-}
-
-int password_require_format(struct request *req, const char *text)
-{
-    const char *syntax = hcl_find_new_syntax(text);
-    return syntax != NULL ? request_require_format(req, FORMAT_2_5, syntax) : OK;
 }
 
 int password_by_policy(struct request *req, const char *name, struct buf *ret_password)

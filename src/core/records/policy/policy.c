@@ -65,8 +65,6 @@ static int read_capabilities(struct rule *rule, json_t *value, struct err *err)
         if (k == N(capability_names))
             return err_set(err, ERR_INVALID, "invalid capability \"%.64s\"", name != NULL ? name : "");
         rule->capabilities |= capability_names[k].capabilities;
-        if (strcmp(name, "subscribe") == 0 || strcmp(name, "recover") == 0)
-            rule->new_keyword = capability_names[k].name;
     }
     return OK;
 }
@@ -185,7 +183,6 @@ static bool read_count(const json_t *value, int64_t *ret_count)
 
 static int read_page_limit(struct rule *rule, json_t *value, struct err *err)
 {
-    rule->new_keyword = "pagination_limit";
     return read_count(value, &rule->limits.page_limit)
                ? OK
                : err_set(err, ERR_INVALID, "pagination_limit must be a number that is not negative");
@@ -194,7 +191,6 @@ static int read_page_limit(struct rule *rule, json_t *value, struct err *err)
 /* Seconds since 1970, or RFC 3339. */
 static int read_expiration(struct rule *rule, json_t *value, struct err *err)
 {
-    rule->new_keyword = "expiration";
     int64_t seconds, ns = -1;
     if (json_is_string(value) && json_string_length(value) == 0)
         return OK;
@@ -212,7 +208,6 @@ static int read_expiration(struct rule *rule, json_t *value, struct err *err)
 /* Earlier versions stored policies with any value here, and those must still parse: what is no pattern fits no type. */
 static int read_event_types(struct rule *rule, json_t *value, struct err *err)
 {
-    rule->new_keyword = "subscribe_event_types";
     (void)err;
     if (rule->limits.event_types == NULL)
         rule->limits.event_types = json_array();
@@ -228,7 +223,6 @@ static int read_control_group(struct rule *rule, json_t *value, struct err *err)
     if (rule->limits.factors == NULL)
         rule->limits.factors = json_array();
     size_t first = json_array_size(rule->limits.factors);
-    rule->has_max_ttl |= control_group_has_max_ttl(value);
     int rc = control_group_parse(value, rule->limits.factors, err);
     for (size_t i = first; i < json_array_size(rule->limits.factors); i++) {
         const json_t *names = json_list_at(json_array_get(rule->limits.factors, i), "capabilities");

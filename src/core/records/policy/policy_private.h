@@ -44,9 +44,7 @@ struct rule {
     struct rule_pattern pattern;
     unsigned capabilities; /* CAP_DENY alone, if it is there */
     struct rule_limits limits;
-    int64_t expires_ns;      /* 0: never */
-    const char *new_keyword; /* one that a member before FORMAT_EVENTS cannot parse, or NULL */
-    bool has_max_ttl;        /* in a control group, where a member before FORMAT_2_6 cannot parse it */
+    int64_t expires_ns; /* 0: never */
 };
 
 struct policy {

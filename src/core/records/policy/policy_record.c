@@ -5,9 +5,7 @@
 #include <string.h>
 
 #include "base/failpoint.h"
-#include "base/format.h"
 #include "base/json.h"
-#include "config/hcl_compat.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/policy/policy_private.h"
 #include "core/engine/request.h"
@@ -114,23 +112,6 @@ int policy_read(struct request *req, const char *name, struct policy_record *ret
     return rc;
 }
 
-/* An older leader would refuse every request of the tokens that have the policy. */
-static int check_format(struct request *req, const char *text, const struct policy *policy)
-{
-    for (size_t i = 0; i < policy->n_rules; i++)
-        if (policy->rules[i].has_max_ttl)
-            return request_require_format(req, FORMAT_2_6, "max_ttl in a control_group");
-    const char *syntax = hcl_find_new_syntax(text);
-    if (syntax != NULL)
-        return request_require_format(req, FORMAT_2_5, syntax);
-    if (policy_has_control_group(policy))
-        return request_require_format(req, FORMAT_2_5, "control_group");
-    for (size_t i = 0; i < policy->n_rules; i++)
-        if (policy->rules[i].new_keyword != NULL)
-            return request_require_format(req, FORMAT_EVENTS, policy->rules[i].new_keyword);
-    return OK;
-}
-
 int policy_record_check(struct request *req, const struct policy_record *record)
 {
     struct err err = {0};
@@ -145,9 +126,8 @@ int policy_record_check(struct request *req, const struct policy_record *record)
         return fail(req, ERR_INVALID, "a policy is at most %u bytes long", POLICY_TEXT_MAX);
     if (policy_parse(record->name, record->text, strlen(record->text), &policy, &err) != OK)
         return fail(req, ERR_INVALID, "failed to parse policy: %s", err_text(&err));
-    int rc = check_format(req, record->text, policy);
     policy_unref(policy);
-    return rc;
+    return OK;
 }
 
 /* there: what is replaced, of version 0 when there is nothing. */

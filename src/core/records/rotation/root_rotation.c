@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "base/format.h"
 #include "core/engine/root_rotation.h"
 
 #include <string.h>
@@ -130,9 +129,6 @@ int root_rotation_configure(struct request *req, const char *name, const char *o
     if (!take_fields(req, record) && !was_on)
         return OK;
     if ((rc = schedule_take(req, record)) != OK)
-        return rc;
-    if (schedule_is_on(record) && !was_on &&
-        (rc = request_require_format(req, FORMAT_EVENTS, "automatic rotation")) != OK)
         return rc;
     if (schedule_is_on(record) && obstacle != NULL)
         return fail(req, ERR_INVALID, "automatic rotation is not possible: %s; set disable_automated_rotation=true",

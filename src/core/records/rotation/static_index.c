@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "base/encoding.h"
-#include "base/format.h"
 #include "base/json.h"
 #include "core/engine/record.h"
 #include "core/engine/rotation.h"
@@ -105,7 +104,7 @@ static int add_batch(struct request *req, void *arg)
 int static_index_build(struct request *req, const char *const *members)
 {
     struct batch_of_roles batch = {.members = members};
-    int rc = request_format(req) >= FORMAT_2_2 ? mount_has(req, COMPLETE) : OK;
+    int rc = mount_has(req, COMPLETE);
     if (rc != ERR_NOTFOUND)
         return rc;
     rc = list_all(req, &batch.names);

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "core/records/token/token_batch_keys.h"
 
-#include "base/format.h"
 #include "base/json.h"
 #include "core/context/core_private.h"
 #include "core/records/namespace/namespace.h"
@@ -49,12 +48,10 @@ int batch_keys_find(struct request *req, const char *namespace_id, struct batch_
 
 int batch_keys_begin(struct request *req, const char *realm)
 {
-    /* An older leader would refuse tokens that are not encrypted with the cluster's keys. */
-    return request_format(req) >= FORMAT_EVENTS ? store_term(req, realm, 0) : OK;
+    return store_term(req, realm, 0);
 }
 
 int batch_keys_require_next(struct request *req)
 {
-    int rc = request_require_format(req, FORMAT_EVENTS, "sys/rotate/batch-tokens");
-    return rc == OK ? store_term(req, realm_of(req), barrier_term(realm_barrier(req)) + 1) : rc;
+    return store_term(req, realm_of(req), barrier_term(realm_barrier(req)) + 1);
 }

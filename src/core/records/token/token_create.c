@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "base/cidr.h"
-#include "base/format.h"
 #include "base/json.h"
 #include "base/secret.h"
 #include "core/context/core_private.h"
@@ -225,7 +224,7 @@ int token_create(struct request *req, const struct token_order *order, json_t **
     if (order->is_batch)
         return create_batch(req, order, ret_auth);
     char hash[TOKEN_HASH_SIZE];
-    bool is_named = order->id == NULL && !order->is_unlisted && request_format(req) >= FORMAT_TOKENS_NAMED;
+    bool is_named = order->id == NULL && !order->is_unlisted;
     int64_t now_s = lease_now_s(req), ttl_s;
     const char *text = order->id != NULL ? order->id : token_new_text(req, now_s);
     const char *accessor = is_named ? hash + 1 : order->is_unlisted ? "" : new_accessor(req);

@@ -6,7 +6,6 @@
 
 #include "base/cidr.h"
 #include "base/encoding.h"
-#include "base/format.h"
 #include "core/engine/credential_store.h"
 #include "base/env.h"
 #include "base/secret.h"
@@ -225,8 +224,7 @@ int pki_acme_binding_new(struct request *req)
     secret_wipe(key, sizeof key);
     secret_wipe(bytes, sizeof bytes);
     request_own(req, binding);
-    if (request_format(req) >= FORMAT_2_6)
-        credential_set_creator(req, binding);
+    credential_set_creator(req, binding);
     json_t *told = describe_binding(req, binding);
     json_object_set_new(told, "id", json_string(id));
     json_object_set(told, "key", json_object_get(binding, "key"));

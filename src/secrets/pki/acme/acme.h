@@ -124,12 +124,12 @@ int acme_lifetime_delete(struct request *req, const char *account_id) MUST_CHECK
 
 struct acme_backfill {
     const char *after; /* the last serial number that earlier runs have read, or ""; owned by the request */
-    bool is_done, saves_progress;
+    bool is_done;
 };
 
 int acme_backfill_begin(struct request *req, struct acme_backfill *ret) MUST_CHECK;
 /* Extends lifetimes by the certificates from `first` to before `end`. serials: all behind `after`, sorted. */
-int acme_backfill_page(struct request *req, const struct acme_backfill *backfill, const struct names *serials,
+int acme_backfill_page(struct request *req, const struct names *serials,
                        size_t first, size_t end) MUST_CHECK;
 
 /* ---- acme_clear.c ---- */
@@ -164,7 +164,7 @@ int acme_forget_account(struct request *req, const char *id) MUST_CHECK;
 
 #define ACME_ORDERS_AT_ONCE 100 /* that one request archives, or deletes from the archive */
 
-/* Moves an order there. Only for FORMAT_2_5: older versions would not find it. */
+/* Moves an order there. */
 int acme_archive_add(struct request *req, const struct acme *acme, const char *id, const json_t *order) MUST_CHECK;
 /* ret_order is owned by the request. ERR_NOTFOUND, without a message. */
 int acme_archive_load(struct request *req, const struct acme *acme, const char *id, json_t **ret_order) MUST_CHECK;

@@ -6,7 +6,6 @@
  * there would make each issuance conflict with them. Versions before 2.5 did not write that record, so tidy backfills
  * it from the stored certificates.
  */
-#include "base/format.h"
 #include "secrets/pki/acme/acme.h"
 
 #define BACKFILL "acme/backfill"
@@ -54,13 +53,8 @@ int acme_backfill_begin(struct request *req, struct acme_backfill *ret)
     if (rc != OK)
         return rc;
     request_own(req, accounts);
-    /*
-     * Progress is saved only once all nodes run 2.5. Until then, an older node may become the leader and issue
-     * certificates without recording their expiry, so each run must read all certificates.
-     */
     *ret = (struct acme_backfill){.after = json_str(progress, "after", ""),
-                                  .is_done = json_flag(progress, "done", false) || json_array_size(accounts) == 0,
-                                  .saves_progress = request_format(req) >= FORMAT_2_5};
+                                  .is_done = json_flag(progress, "done", false) || json_array_size(accounts) == 0};
     return OK;
 }
 
@@ -73,13 +67,12 @@ static int backfill_certificate(struct request *req, const char *serial)
     return acme_lifetime_extend(req, json_str(record, "account", ""), certificate_end_s(record));
 }
 
-int acme_backfill_page(struct request *req, const struct acme_backfill *backfill, const struct names *serials,
-                       size_t first, size_t end)
+int acme_backfill_page(struct request *req, const struct names *serials, size_t first, size_t end)
 {
     int rc = OK;
     for (size_t i = first; i < end && rc == OK; i++)
         rc = backfill_certificate(req, names_at(serials, i));
-    if (rc != OK || !backfill->saves_progress)
+    if (rc != OK)
         return rc;
     return mount_put_new(req, BACKFILL,
                          end < names_count(serials) ? json_pack("{s:s}", "after", names_at(serials, end - 1))

@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "base/failpoint.h"
-#include "base/format.h"
 #include "base/secret.h"
 #include "core/engine/request.h"
 #include "secrets/pki/acme/acme.h"
@@ -220,7 +219,7 @@ static size_t orders_max(void)
  */
 static int count_open_orders(struct request *req, const struct acme *acme, json_t *orders, size_t *ret_n)
 {
-    bool is_at_limit = json_object_size(orders) >= orders_max(), may_archive = request_format(req) >= FORMAT_2_5;
+    bool is_at_limit = json_object_size(orders) >= orders_max();
     size_t n_finished = 0;
     const char *id;
     json_t *order;
@@ -231,7 +230,7 @@ static int count_open_orders(struct request *req, const struct acme *acme, json_
             is_at_limit || json_object_get(order, "serial") != NULL ? acme_order_status(req, acme, order, &status) : OK;
         bool is_finished = strcmp(status, "valid") == 0 || strcmp(status, "invalid") == 0;
         n_finished += is_finished;
-        if (rc == OK && is_finished && may_archive && n_finished <= ACME_ORDERS_AT_ONCE)
+        if (rc == OK && is_finished && n_finished <= ACME_ORDERS_AT_ONCE)
             rc = acme_archive_add(req, acme, id, order);
         if (rc != OK)
             return rc;
