@@ -135,6 +135,14 @@ disable_mlock = true
         self.unseal()
         self.wait_active()
 
+    def restart_with_clock(self, ahead_s: float) -> None:
+        """Restarts a single node that has `faults` with its wall clock shifted, and waits until it is active."""
+        self.stop()
+        self.faults.shift_clock(ahead_s)
+        self.start()
+        self.unseal()
+        self.wait_active()
+
     # ---- Talking to it ----
 
     def client(self, token=None, timeout=settings.HANG_S):

@@ -103,29 +103,37 @@ ANY_USER = {"allow_user_certificates": True, "allowed_users": "*", "default_user
 
 
 class Options(Ssh):
-    """A certificate has only the options, extensions and key ID that its role allows."""
+    """A certificate has only the options, extensions and key ID that its role allows, and all that its role imposes."""
 
-    cases = 150
+    cases = 300
+    NAMES: ClassVar = {"critical_options": ("force-command", "source-address"), "extensions": ("permit-pty", "login@example.com")}
 
     @classmethod
     def generate(cls, dice: Dice) -> Case:
-        role, request = {}, dice.fields(0.15, key_id="chosen")
-        for field, names in ("critical_options", ("force-command", "source-address")), ("extensions",
-                                                                                        ("permit-pty", "permit-user-rc")):
-            role |= dice.fields(0.6, **{f"allowed_{field}": dice.one(",".join(dice.some(*names)), ",".join(names), "*",
-                                                                     "permit-*")})
-            role |= dice.fields(**{f"default_{field}": {names[0]: "default"}})
-            request |= dice.fields(0.35, **{field: {dice.one(name, dice.near(name)): "asked" for name in dice.some(*names)}})
+        role, request = {}, dice.fields(0.1, key_id="chosen")
+        for field, names in cls.NAMES.items():
+            role |= dice.fields(0.6, **{f"allowed_{field}": dice.one(dice.near(dice.choice(names)), ",".join(names), "*",
+                                                                     dice.one("*", "permit-*"))})
+            role |= dice.fields(0.7, **{f"default_{field}": {name: dice.one("own", "own", "") for name in dice.some(*names)}})
+        field, names = dice.choice(list(cls.NAMES.items()))
+        request |= dice.fields(0.9, **{field: {dice.one(name, name, dice.near(name)): dice.one(dice.near("own"), "own", "")
+                                               for name in dice.some(*names)}})
         return {"role": role | dice.fields(allow_user_key_ids=dice.flag()), "request": request}
+
+    @staticmethod
+    def imposed(role: Body, field: str) -> Body:
+        return {name: value for name, value in role.get(f"default_{field}", {}).items()
+                if field == "critical_options" or (value and not name.startswith("permit-"))}
 
     @classmethod
     def model(cls, role: Body, request: Body) -> Grant:
         require("key_id" not in request or role.get("allow_user_key_ids"), "key_id")
         granted = {}
         for field, means_any in ("critical_options", ""), ("extensions", "*"):
-            allowed = role.get(f"allowed_{field}", "")
-            require(allowed == means_any or set(request.get(field, {})) <= set(split(allowed)), field)
-            granted[field] = set((request.get(field) or role.get(f"default_{field}", {})).items())
+            allowed, imposed = role.get(f"allowed_{field}", ""), cls.imposed(role, field)
+            for name, value in request.get(field, {}).items():
+                require(name in split(allowed) or (imposed[name] == value if name in imposed else allowed == means_any), name)
+            granted[field] = set((imposed | (request.get(field) or role.get(f"default_{field}", {}))).items())
         return granted | {"has_chosen_id": "key_id" in request}
 
     def run(self, role: Body, request: Body) -> Grant:
@@ -158,34 +166,55 @@ class Keys(Ssh):
         return True
 
 
+HOUR, DAY = 3600, 86400
+
+
+def short_default(mount: Body) -> int:
+    return mount.get("default_lease_ttl", HOUR)
+
+
 class Validity(Ssh):
-    """A certificate is valid for no longer than its role or, without a maximum there, its mount allows."""
+    """A certificate is valid for no longer than its role and mount allow, and briefly if it is a user's and has no lease."""
 
     routes: ClassVar = {"role": ROLE, "mount": lifetimes.TUNE}
-    cases = 120
+    cases = 300
 
     @classmethod
     def generate(cls, dice: Dice) -> Case:
-        return {"mount": lifetimes.some_mount(dice), "request": dice.fields(0.6, ttl=lifetimes.duration(dice)),
-                "role": lifetimes.some_limits(dice, "ttl", "max_ttl") | dice.fields(not_before_duration=600)}
+        def duration() -> int:
+            return dice.one(HOUR, DAY, DAY, 2 * DAY, lifetimes.SYSTEM_TTL) + dice.one(-1, 0, 0, 1)
+
+        def limits(probability: float, *names: str) -> Body:
+            return dice.fields(probability, **dict(zip(names, sorted([duration(), duration()], reverse=dice.chance(0.05)), strict=True)))
+
+        mount = limits(0.25, "default_lease_ttl", "max_lease_ttl")
+        if lifetimes.mount_default(mount) > lifetimes.mount_max(mount):
+            mount.pop("default_lease_ttl", None)
+        return {"mount": mount, "request": dice.fields(0.6, ttl=dice.one(duration(), duration(), duration(), 0)) | dice.fields(0.25, cert_type="host"),
+                "role": limits(0.4, "ttl", "max_ttl") | dice.fields(0.2, not_before_duration=600, generate_lease=True)}
 
     @classmethod
     def model(cls, mount: Body, role: Body, request: Body) -> Grant:
         lifetimes.require_order(role, "ttl", "max_ttl")
-        most = role.get("max_ttl") or lifetimes.mount_max(mount)
+        is_host = request.get("cert_type") == "host"
+        is_short = not is_host and not role.get("generate_lease")
+        usual = role.get("ttl") or (short_default(mount) if is_short else lifetimes.mount_default(mount))
+        most = role.get("max_ttl") or mount.get("max_lease_ttl") or (max(DAY, usual) if is_short else lifetimes.SYSTEM_TTL)
+        most = most if is_host else min(most, lifetimes.mount_max(mount))
         require(request.get("ttl", 0) <= most, "ttl is above the maximum")
-        ttl = min(request.get("ttl") or role.get("ttl") or lifetimes.mount_default(mount), most)
-        return {"before": Seconds(role.get("not_before_duration", 30)), "after": Seconds(ttl)}
+        return {"before": Seconds(role.get("not_before_duration", 30)), "after": Seconds(request.get("ttl") or min(usual, most))}
 
     def run(self, mount: Body, role: Body, request: Body) -> Grant:
         lifetimes.tune(self, self.path, mount)
         began = int(time.time())
-        certificate = self.sign(ANY_USER | role, request)
+        self.root.delete(f"{self.path}/roles/r")  # a write would keep its generate_lease
+        certificate = self.sign(ANY_USER | {"allow_host_certificates": True, "allowed_domains": "*"} | role,
+                                request | {"valid_principals": "ann"})
         return {"before": Seconds(began - certificate.valid_after), "after": Seconds(certificate.valid_before - int(time.time()))}
 
 
 class Passwords(Ssh):
-    """A one-time password is only for a user and a host that its role allows, and for no longer than its mount does."""
+    """A one-time password is only for a user and a host that its role allows, and for an hour unless its mount says otherwise."""
 
     cases = 120
 
@@ -203,7 +232,7 @@ class Passwords(Ssh):
         require(request["ip"] in inside - excluded, "the address")
         user, allowed = request.get("username", "ann"), split(role.get("allowed_users", ""))
         require(user in ("ann", *allowed) or allowed == ["*"], "the user")
-        return {"username": user, "ip": request["ip"], "ttl": lifetimes.Terms(mount).lifetime()}
+        return {"username": user, "ip": request["ip"], "ttl": lifetimes.Terms(mount, short_default(mount)).lifetime()}
 
     def run(self, mount: Body, role: Body, request: Body) -> Grant:
         lifetimes.tune(self, self.path, mount)

@@ -18,8 +18,12 @@ const struct field ssh_role_fields[] = {
     {"algorithm_signer", FIELD_STRING,
      "Signature algorithm for an issuer with an RSA key: rsa-sha2-256, rsa-sha2-512 or ssh-rsa (ca).",
      .choices = "rsa-sha2-256 rsa-sha2-512 ssh-rsa"},
-    {"ttl", FIELD_DURATION, "Default lifetime of certificates; 0 for the mount's default (ca)."},
-    {"max_ttl", FIELD_DURATION, "Maximum lifetime of certificates; 0 for the mount's maximum (ca)."},
+    {"ttl", FIELD_DURATION,
+     "Default lifetime of certificates; 0 for the mount's default. If the mount sets none, user certificates without a "
+     "lease get 1h (ca)."},
+    {"max_ttl", FIELD_DURATION,
+     "Maximum lifetime of certificates; 0 for the mount's maximum, which only host certificates can exceed. If the "
+     "mount sets none, user certificates without a lease get at most 24h, or their default lifetime (ca)."},
     {"generate_lease", FIELD_BOOL,
      "Give each certificate a lease; if that ends early, the certificate is listed in krl (ca)."},
     OUTLIVES_TOKEN_FIELD,
@@ -44,11 +48,14 @@ const struct field ssh_role_fields[] = {
      "Template for the key ID if the request sets none, with {{token_display_name}}, {{role_name}} and "
      "{{public_key_hash}} (ca)."},
     {"allowed_critical_options", FIELD_COMMAS,
-     "Critical options that can be requested, comma-separated; default: any (ca)."},
+     "Critical options that requests can set or change, comma-separated; default: they can add any, and change none "
+     "(ca)."},
     {"default_critical_options", FIELD_KV,
-     "Critical options if none are requested, for example {\"force-command\": \"uptime\"} (ca)."},
+     "Critical options of every certificate, for example {\"force-command\": \"uptime\"} (ca)."},
     {"allowed_extensions", FIELD_COMMAS, "Extensions that can be requested, comma-separated; * for any (ca)."},
-    {"default_extensions", FIELD_KV, "Extensions if none are requested, for example {\"permit-pty\": \"\"} (ca)."},
+    {"default_extensions", FIELD_KV,
+     "Extensions if none are requested, for example {\"permit-pty\": \"\"}. One with a value, such as "
+     "login@github.com, is in every certificate, and requests can change it only if allowed_extensions names it (ca)."},
     {"default_extensions_template", FIELD_BOOL,
      "Replace {{identity.…}} in default_extensions with the caller's values (ca)."},
     {"allowed_user_key_lengths", FIELD_MAP,
@@ -89,7 +96,8 @@ const struct field ssh_default_fields[] = {{"default", FIELD_STRING, "ID or name
          "User names or host names that the certificate is valid for, comma-separated."},                              \
         {"ttl", FIELD_DURATION, "Lifetime of the certificate; default: the role's ttl."},                              \
         {"key_id", FIELD_STRING, "Key ID of the certificate, which sshd logs."},                                       \
-        {"critical_options", FIELD_KV, "Critical options, for example {\"force-command\": \"uptime\"}."},              \
+        {"critical_options", FIELD_KV,                                                                                 \
+         "Critical options besides the role's, for example {\"force-command\": \"uptime\"}."},                         \
     {                                                                                                                  \
         "extensions", FIELD_KV, "Extensions, for example {\"permit-pty\": \"\"}."                                      \
     }

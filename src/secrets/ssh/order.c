@@ -137,8 +137,7 @@ int ssh_fill_in(struct request *req, const json_t *role, const char *name, const
     const char *unwanted = may_have_commas ? (may_have_stars ? "" : "*") : may_have_stars ? "," : "*,", *all = "";
     const json_t *names = ssh_names(req, *ret_text);
     const char *end = json_array_size(names) > 1 ? "," : ""; /* a star that is left alone must not be anybody */
-    json_array_foreach(names, i, one)
-    {
+    json_array_foreach(names, i, one) {
         const char *text;
         int rc = holder_fill(req, json_string_value(one), unwanted, &text);
         if (rc != OK)
@@ -156,8 +155,7 @@ static bool is_host_allowed(const json_t *role, const json_t *domains, const cha
 {
     json_t *domain;
     size_t i;
-    json_array_foreach(domains, i, domain)
-    {
+    json_array_foreach(domains, i, domain) {
         const char *name = json_string_value(domain);
         size_t len = strlen(name), host_len = strlen(host);
         if (json_flag(role, "allow_bare_domains", false) && strcmp(host, name) == 0)
@@ -175,8 +173,7 @@ static int check_principals(struct request *req, const struct ssh_order *order, 
     size_t i;
     if (json_array_size(allowed) == 0)
         return fail(req, ERR_INVALID, "role is not configured to allow any principals");
-    json_array_foreach(order->principals, i, one)
-    {
+    json_array_foreach(order->principals, i, one) {
         const char *name = json_string_value(one);
         if (order->is_host ? !is_host_allowed(order->role, allowed, name) : !json_list_has(allowed, name))
             return fail(req, ERR_INVALID, "%.256s is not a valid value for valid_principals", name);
@@ -219,95 +216,107 @@ static int take_principals(struct request *req, struct ssh_order *order)
                       "valid_principals or default_user");
 }
 
-/* ---- For how long ---- */
+/* ---- What it lets do ---- */
 
-static int take_ttl(struct request *req, struct ssh_order *order)
+/* Whether a list of the role has this very name, and does not just allow any. */
+static bool is_named(struct request *req, const json_t *role, const char *list, const char *name)
 {
-    bool is_given = field_given(req, "ttl");
-    int64_t max_s = json_int(order->role, "max_ttl", 0);
-    order->ttl_s = field_int(req, "ttl", json_int(order->role, "ttl", 0));
-    if (order->ttl_s == 0)
-        order->ttl_s = mount_default_ttl_s(req, req->mount);
-    if (max_s == 0)
-        max_s = mount_max_ttl_s(req, req->mount);
-    if (is_given && order->ttl_s > max_s)
-        return fail(req, ERR_INVALID, "ttl is larger than maximum allowed %lld", (long long)max_s);
-    if (order->ttl_s > max_s)
-        order->ttl_s = max_s;
-    order->expires_s = request_clock_s(req) + order->ttl_s;
+    return json_list_has(ssh_names(req, json_str(role, list, "")), name);
+}
+
+/* A request adds to the role's options, because each of them restricts the certificate. */
+static int take_critical_options(struct request *req, struct ssh_order *order)
+{
+    json_t *options = json_object(), *value;
+    const char *name;
+    bool allows_any = json_str(order->role, "allowed_critical_options", "")[0] == '\0';
+    request_own(req, options);
+    json_object_update(options, json_map_at(order->role, "default_critical_options"));
+    json_object_foreach(field_json(req, "critical_options"), name, value) {
+        const json_t *own = json_object_get(options, name);
+        bool is_free = own != NULL ? json_equal(own, value) : allows_any;
+        if (!is_free && !is_named(req, order->role, "allowed_critical_options", name))
+            return fail(req, ERR_INVALID, "critical options not on allowed list: [%.256s]%s", name,
+                        own != NULL ? ": the role sets another value" : "");
+        json_object_set(options, name, value);
+    }
+    order->critical_options = options;
     return OK;
 }
 
-/* ---- What it lets do ---- */
-
-/* The first name that is not in a list; NULL when all are. */
-static const char *name_beyond(struct request *req, const json_t *options, const char *allowed)
+/* ret_text is NULL if the extension is left out. */
+static int fill_in_extension(struct request *req, const json_t *role, const char *name, const char **ret_text)
 {
-    const json_t *list = ssh_names(req, allowed);
-    const char *name;
-    const json_t *value;
-    json_object_foreach((json_t *)options, name, value)
-        if (!json_list_has(list, name))
-            return name;
-    return NULL;
-}
-
-static int take_critical_options(struct request *req, struct ssh_order *order)
-{
-    const char *allowed = json_str(order->role, "allowed_critical_options", "");
-    order->critical_options = field_json(req, "critical_options");
-    if (json_object_size(order->critical_options) == 0) {
-        order->critical_options = json_map_at(order->role, "default_critical_options");
+    const char *text = json_str(json_map_at(role, "default_extensions"), name, "");
+    *ret_text = text;
+    if (!json_flag(role, "default_extensions_template", false))
+        return OK;
+    if (strstr(text, "{{") != NULL && request_entity_id(req)[0] == '\0') {
+        reply_warn(req, "the extension %s is left out: it is a template, and the token does not belong to an entity",
+                   name);
+        *ret_text = NULL;
         return OK;
     }
-    const char *beyond = allowed[0] != '\0' ? name_beyond(req, order->critical_options, allowed) : NULL;
-    return beyond == NULL ? OK : fail(req, ERR_INVALID, "critical options not on allowed list: [%.256s]", beyond);
+    int rc = holder_fill(req, text, "", ret_text);
+    if (rc == OK)
+        rc = check_values(req, role, text);
+    if (rc == OK && *ret_text == NULL)
+        reply_warn(req, "the extension %s is left out: the client's entity has no value for its template", name);
+    return rc;
 }
 
-static int fill_in_extensions(struct request *req, struct ssh_order *order)
+/* A request may do without a permission, but not without what the role states about it, such as login@github.com. */
+static bool is_statement(const json_t *role, const char *name)
 {
-    json_t *filled = json_object(), *value;
+    return json_str(json_map_at(role, "default_extensions"), name, "")[0] != '\0' &&
+           strncmp(name, "permit-", strlen("permit-")) != 0;
+}
+
+static int add_default_extensions(struct request *req, const json_t *role, json_t *extensions)
+{
+    bool is_choosing = json_object_size(field_json(req, "extensions")) > 0;
     const char *name, *text;
-    request_own(req, filled);
-    json_object_foreach((json_t *)order->extensions, name, value)
-    {
-        bool is_template = strstr(json_string_value(value), "{{") != NULL;
-        if (is_template && request_entity_id(req)[0] == '\0') {
-            reply_warn(req,
-                       "the extension %s is left out: it is a template, and the token does not belong to an entity",
-                       name);
+    json_t *value;
+    json_object_foreach(json_map_at(role, "default_extensions"), name, value) {
+        if (is_choosing && !is_statement(role, name))
             continue;
-        }
-        int rc = holder_fill(req, json_string_value(value), "", &text);
-        if (rc == OK)
-            rc = check_values(req, order->role, json_string_value(value));
+        int rc = fill_in_extension(req, role, name, &text);
         if (rc != OK)
             return rc;
         if (text != NULL)
-            json_object_set_new(filled, name, json_string(text));
-        else
-            reply_warn(req, "the extension %s is left out: the client's entity has no value for its template", name);
+            json_object_set_new(extensions, name, json_string(text));
     }
-    order->extensions = filled;
+    return OK;
+}
+
+static int add_requested_extensions(struct request *req, const json_t *role, json_t *extensions)
+{
+    bool allows_any = strcmp(json_str(role, "allowed_extensions", ""), "*") == 0;
+    const char *name;
+    json_t *value;
+    json_object_foreach(field_json(req, "extensions"), name, value) {
+        bool is_free = is_statement(role, name) ? json_equal(json_object_get(extensions, name), value) : allows_any;
+        if (!is_free && !is_named(req, role, "allowed_extensions", name))
+            return fail(req, ERR_INVALID, "extensions [%.256s] are not on allowed list%s", name,
+                        is_statement(role, name) ? ": the role sets another value" : "");
+        json_object_set(extensions, name, value);
+    }
     return OK;
 }
 
 static int take_extensions(struct request *req, struct ssh_order *order)
 {
-    const char *allowed = json_str(order->role, "allowed_extensions", "");
-    order->extensions = field_json(req, "extensions");
-    if (json_object_size(order->extensions) == 0) {
-        order->extensions = json_map_at(order->role, "default_extensions");
-        return json_flag(order->role, "default_extensions_template", false) ? fill_in_extensions(req, order) : OK;
-    }
-    const char *beyond = strcmp(allowed, "*") != 0 ? name_beyond(req, order->extensions, allowed) : NULL;
-    return beyond == NULL ? OK : fail(req, ERR_INVALID, "extensions [%.256s] are not on allowed list", beyond);
+    json_t *extensions = json_object();
+    request_own(req, extensions);
+    order->extensions = extensions;
+    int rc = add_default_extensions(req, order->role, extensions);
+    return rc == OK ? add_requested_extensions(req, order->role, extensions) : rc;
 }
 
 int ssh_order_take(struct request *req, struct ssh_order *order)
 {
     static int (*const parts[])(struct request *, struct ssh_order *) = {
-        take_key_id, take_kind, take_principals, take_ttl, take_critical_options, take_extensions,
+        take_key_id, take_kind, take_principals, ssh_order_take_ttl, take_critical_options, take_extensions,
     };
     int rc = OK;
     for (size_t i = 0; rc == OK && i < sizeof parts / sizeof parts[0]; i++)

@@ -109,7 +109,7 @@ static json_t *new_record(struct request *req, const char *user, const char *add
 /* It comes to be by the request's own writes, so its lease counts with them. */
 static int keep(struct request *req, const json_t *role, const char *user, const char *address)
 {
-    const struct lease_terms terms = {0};
+    const struct lease_terms terms = {.ttl_s = ssh_short_ttl_s(req)};
     char otp[37];
     random_uuid(otp);
     const char *path = path_of(req, otp);
@@ -199,8 +199,7 @@ int ssh_roles_for_address(struct request *req)
     request_own(req, names);
     rc = roles_of_any(req, &any);
     json_t *found = json_array();
-    json_array_foreach(names, i, name)
-    {
+    json_array_foreach(names, i, name) {
         if (rc == OK)
             rc = ssh_role_load(req, json_string_value(name), &role);
         if (rc == OK && (json_list_has(any, json_string_value(name)) || has_address(req, role, address)))
@@ -225,8 +224,7 @@ int ssh_any_address_write(struct request *req)
     size_t i;
     if (json_array_size(names) == 0)
         return fail(req, ERR_INVALID, "Missing roles");
-    json_array_foreach(names, i, name)
-    {
+    json_array_foreach(names, i, name) {
         int rc = ssh_role_load(req, json_string_value(name), &role);
         if (rc == ERR_NOTFOUND)
             return fail(req, ERR_INVALID, "Role \"%.128s\" does not exist", json_string_value(name));

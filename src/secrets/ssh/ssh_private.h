@@ -3,8 +3,8 @@
  * ssh_private.h — who may log in to which hosts by SSH.
  *
  * ssh.c has the routes, fields.c their parameters. Certificates: sign.c answers; order.c holds what is asked for
- * against the role, certificate.c writes it as OpenSSH reads it. Passwords: otp.c. Keys come in two forms: as they go
- * over the wire (key.c), and private ones, as text in a file (private_key.c).
+ * against the role, certificate.c writes it as OpenSSH reads it. Passwords: otp.c. lifetime.c has the TTLs of both.
+ * Keys come in two forms: as they go over the wire (key.c), and private ones, as text in a file (private_key.c).
  *
  *   roles/<name>        as clients see it
  *   issuers/<id>        {"id", "name", "public_key", "private_key"}
@@ -112,6 +112,13 @@ int ssh_order_check_key(struct request *req, const json_t *role, const struct ss
 /* Signs it with an issuer's key. ret_line: for a file beside the private key; a new reference. */
 int ssh_certificate(struct request *req, const struct ssh_order *order, EVP_PKEY *signer, uint64_t serial,
                     json_t **ret_line) MUST_CHECK;
+
+/* ---- lifetime.c ---- */
+
+/* The default TTL of one-time passwords, and of user certificates without a lease. */
+int64_t ssh_short_ttl_s(const struct request *req);
+/* Sets ttl_s and expires_s, by role and is_host. ERR_INVALID, with a message, if the request asks for too long. */
+int ssh_order_take_ttl(struct request *req, struct ssh_order *order) MUST_CHECK;
 
 /* ---- revocation.c ---- */
 

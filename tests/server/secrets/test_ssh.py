@@ -8,13 +8,17 @@ import os
 import pathlib
 import re
 import subprocess
+import time
 from base64 import b64encode
+from collections.abc import Callable
+from typing import Any
 
 import pytest
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
 from lib import settings
+from lib.client import Client
 from lib.process import Process, wait_for
 
 pytestmark = pytest.mark.sanitized
@@ -138,6 +142,44 @@ def host(root, ssh, tmp_path):
     made = Sshd(tmp_path, root.read(f"{ssh}/public_key").ok(200).raw.decode(), line, key)
     yield made
     made.process.kill()
+
+
+def run_with(host: Sshd, key: pathlib.Path, certificate: str) -> str | None:
+    """The output of `echo shell` on the host, or None if the certificate is refused."""
+    (host.folder / "known").write_text(f"@cert-authority * {(host.folder / 'trusted').read_text()}")
+    pathlib.Path(f"{key}-cert.pub").write_text(certificate)
+    wait_for("sshd listens", lambda: "Server listening" in (host.folder / "log").read_text())
+    return host.login(key, host.folder / "known", "echo shell")
+
+
+@pytest.mark.skipif(not os.path.exists("/usr/sbin/sshd") or os.getuid() != 0, reason="sshd wants to be root's")
+@pytest.mark.coffer_only
+@pytest.mark.parametrize("allowed", ["", "source-address", "source-address,*"])
+def test_no_request_gets_a_shell_from_a_role_with_a_forced_command(root: Client, ssh: str, tmp_path: pathlib.Path, host: Sshd, allowed: str) -> None:
+    forced, here = {"force-command": "echo forced"}, {"source-address": "127.0.0.0/8"}
+    sign = new_role(root, ssh, default_user=ME, default_critical_options=forced, allowed_critical_options=allowed)
+    key = new_key(tmp_path)
+    for options, output in ({}, "forced\n"), (here, "forced\n"), (here | forced, "forced\n"), ({"source-address": "10.0.0.0/8"}, None):
+        signed = root.write(sign, public_key=public(key), critical_options=options).ok(200)
+        assert run_with(host, key, signed.data["signed_key"]) == output, options
+    for command in "", "sh", "echo forced; sh", "echo force", "ECHO FORCED":
+        root.write(sign, public_key=public(key), critical_options=here | {"force-command": command}).refused(400, "sets another value")
+
+
+@pytest.mark.skipif(not os.path.exists("/usr/sbin/sshd") or os.getuid() != 0, reason="sshd wants to be root's")
+@pytest.mark.coffer_only
+def test_sshd_refuses_a_certificate_without_a_lease_after_an_hour(nodes: Any, tmp_path: pathlib.Path, host: Sshd) -> None:
+    """The server signs with its clock set back, so sshd sees certificates of that age."""
+    node, key = nodes.node(faults=True), new_key(tmp_path)
+    node.start()
+    root = node.ready().root
+    root.write("sys/mounts/ssh", type="ssh").ok(204)
+    with (tmp_path / "trusted").open("a") as trusted:
+        trusted.write(root.write("ssh/config/ca", key_type="ed25519").ok(200).data["public_key"])
+    sign = new_role(root, "ssh", default_user=ME)
+    for age, output in (3000, "shell\n"), (3601, None):
+        node.restart_with_clock(-age)
+        assert run_with(host, key, node.root.write(sign, public_key=public(key)).ok(200).data["signed_key"]) == output, age
 
 
 @pytest.mark.skipif(not os.path.exists("/usr/sbin/sshd") or os.getuid() != 0, reason="sshd wants to be root's")
@@ -294,6 +336,28 @@ def test_a_certificate_says_what_was_allowed_and_for_how_long(root, ssh, tmp_pat
     text = shown(root.write(sign, public_key=public(new_key(tmp_path))).ok(200).data["signed_key"], tmp_path)
     assert 'Key ID: "r!"' in text and re.search(r"Principals: \n +ann\n +Critical Options: \n +source-address 10.0.0.0/8\n +Extensions: \n"
                                                 r" +permit-pty\n +permit-user-rc", text)
+
+
+@pytest.mark.coffer_only
+def test_no_ttl_gets_more_than_a_day_from_a_role_with_only_a_default(root: Client, ssh: str, tmp_path: pathlib.Path) -> None:
+    sign, key = new_role(root, ssh, ttl="30m", default_user="ann"), public(new_key(tmp_path))
+    for ttl, granted in ("", 1800), (0, 1800), (None, 1800), ("24h", 86400):
+        assert root.write(sign, public_key=key, ttl=ttl).ok(200).data["expiration"] - time.time() == pytest.approx(granted, abs=60)
+    for ttl in "86401", "768h", -1:
+        assert root.write(sign, public_key=key, ttl=ttl).status == 400, ttl
+
+
+@pytest.mark.coffer_only
+def test_no_request_drops_or_forges_the_login_in_an_extension(root: Client, ssh: str, somebody: Callable, tmp_path: pathlib.Path) -> None:
+    key, ann = public(new_key(tmp_path)), somebody(login="ann")
+    sign = new_role(root, ssh, default_user="git", allowed_extensions="*", default_extensions_template=True,
+                    default_extensions={"login@github.com": "{{identity.entity.metadata.login}}", "permit-user-rc": ""})
+    for asked in {}, {"login@github.com": "ann"}:
+        line = ann.write(sign, public_key=key, extensions={"permit-pty": ""} | asked).ok(200).data["signed_key"]
+        assert serialization.load_ssh_public_identity(line.strip().encode()).extensions == {b"login@github.com": b"ann", b"permit-pty": b""}
+    for client in ann, root:  # root has no value for the template
+        for login in "", "admin", "Ann", "{{identity.entity.metadata.login}}":
+            client.write(sign, public_key=key, extensions={"login@github.com": login}).refused(400, "sets another value")
 
 
 def test_braces_in_a_key_id_that_are_not_closed_stand_in_it_as_they_are(root, ssh, tmp_path):
