@@ -20,7 +20,7 @@ enum import_form {
     IMPORT_SECONDS_OR_ZERO, /* a Go duration where 0 is not the default, so it is kept */
     IMPORT_DURATION_TEXT,   /* a Go duration for a text parameter: "1.5s" */
     IMPORT_NETWORKS,        /* a list of Go's net.IPNet */
-    IMPORT_DROP_DEFAULT,    /* a setting that Coffer lacks; `here` is its default, and any other value is reported */
+    IMPORT_DROP_DEFAULT,    /* left out if it is `here`, the old server's default; any other value is passed on */
 };
 
 /*

@@ -27,7 +27,7 @@ def succeeded(response: Any) -> Any:
 class Orders(pki.Pki):
     """A certificate is for exactly the names that were proved, if the mount and the directory's role allow them."""
 
-    routes: ClassVar = {"config": "pki/config/acme", "role": pki.ROLE}
+    routes: ClassVar = {"config": "pki/config/acme", "role": pki.ROLE, "mount": lifetimes.TUNE}
     cases = 80
 
     @classmethod
@@ -40,11 +40,11 @@ class Orders(pki.Pki):
         role |= dice.fields(server_flag=False, max_ttl=lifetimes.duration(dice))
         ordered = sorted({near_domain(dice, "example.com").lower() for _ in range(dice.one(1, 1, 2))})
         other = dice.one({"names": ordered[1:]}, {"names": [*ordered, "b.example.com"]}, {"common_name": "b.example.com"})
-        return {"config": config, "role": role, "directory": dice.one("", "roles/r/", "roles/r/", "issuer/other/roles/r/"),
+        return {"mount": dice.fields(max_lease_ttl=lifetimes.duration(dice)), "config": config, "role": role, "directory": dice.one("", "roles/r/", "roles/r/", "issuer/other/roles/r/"),
                 "ordered": ordered, "csr": {"names": ordered} | (other if dice.chance(0.25) else {})}
 
     @classmethod
-    def model(cls, config: Body, role: Body, directory: str, ordered: list[str], csr: Body) -> Grant:
+    def model(cls, mount: Body, config: Body, role: Body, directory: str, ordered: list[str], csr: Body) -> Grant:
         config = DEFAULTS | config
         policy = "role:r" if directory else config["default_directory_policy"]
         require(policy != "forbid", "the default directory")
@@ -56,7 +56,7 @@ class Orders(pki.Pki):
         require(ordered and {*csr["names"], csr.get("common_name")} - {None} == set(ordered), "the names of the CSR")
         purposes = pki.purposes_of(role) if config["allow_role_ext_key_usage"] else {"ServerAuth"}
         return {"names": set(ordered), "purposes": purposes,
-                "ttl": Seconds(lifetimes.least(config["max_ttl"], role.get("max_ttl"), lifetimes.SYSTEM_TTL))}
+                "ttl": Seconds(lifetimes.least(config["max_ttl"], role.get("max_ttl") or lifetimes.mount_max(mount)))}
 
     def set_up(self) -> None:
         super().set_up()
@@ -75,7 +75,8 @@ class Orders(pki.Pki):
         succeeded(account.post(challenge["url"], {}))
         wait_for("the name is proved", lambda: account.post(url).json()["status"] == "valid", every=0.05)
 
-    def run(self, config: Body, role: Body, directory: str, ordered: list[str], csr: Body) -> Grant:
+    def run(self, mount: Body, config: Body, role: Body, directory: str, ordered: list[str], csr: Body) -> Grant:
+        lifetimes.tune(self, self.path, mount)
         self.write_role(role | {"no_store": False})
         self.write(f"{self.path}/config/acme", DEFAULTS | config | {"enabled": True, "dns_resolver": self.dns.where})
         account = Account(f"{self.node.address}/v1/{self.path}/{directory}acme/directory", self.node.authority.ca_file)

@@ -170,6 +170,7 @@ class Domains(Pki):
         sans |= set(csr.get("alt_names", [])) if by_csr else set()
         for one in sans:
             require(allows_name(role, domains, one), one)
+        require(name or sans, "no name at all")
         return sans | ({name} if name else set())
 
     def run(self, role: Body, entity: Body, request: Body, csr: Body | None) -> Grant:
@@ -288,15 +289,16 @@ class Validity(Pki):
     routes: ClassVar = {"role": ROLE, "mount": lifetimes.TUNE}
     cases = 300
     ISSUER_TTL = 4800  # far from any other end
+    BEYOND_SYSTEM = lifetimes.SYSTEM_TTL + 600
     BEHAVIORS = ("err", "truncate", "permit")
 
     @classmethod
     def generate(cls, dice: Dice) -> Case:
-        times = {"not_after": dice.one(1500, 2100, 3900, 6000), "not_before": dice.one(-1200, -300, 300)}
+        times = {"not_after": dice.one(1500, 2100, 3900, 6000, 6000, cls.BEYOND_SYSTEM), "not_before": dice.one(-1200, -300, 300)}
         role = lifetimes.some_limits(dice, "ttl", "max_ttl") | dice.fields(0.08, not_after=2400, not_before=-150) | dice.fields(
             not_before_duration=600, not_before_bound=dice.one("permit", "duration", "duration", "forbid"),
             not_after_bound=dice.one("permit", "ttl-limited", "ttl-limited", "forbid", 3000))
-        request = dice.one({}, {"ttl": lifetimes.duration(dice)}, {"ttl": lifetimes.duration(dice)}, dice.fields(0.7, **times))
+        request = dice.one({}, {"ttl": lifetimes.duration(dice)}, {"ttl": lifetimes.duration(dice)}, *[dice.fields(0.7, **times)] * 2)
         return {"mount": lifetimes.some_mount(dice), "role": role, "request": request | dice.fields(0.03, ttl=1800),
                 "verb": dice.one("issue", "sign", "sign-verbatim"), "issuer": dice.one("lasting", "lasting", *cls.BEHAVIORS)}
 
@@ -314,9 +316,10 @@ class Validity(Pki):
         begin, end = (cls.chosen_time(role, request, field) for field in ("not_before", "not_after"))
         require(not begin or begin >= -backdated or role.get("not_before_bound") != "duration", "not_before is too early")
         require(not (end and "ttl" in request), "both ttl and not_after")
-        ttl = min(request.get("ttl") or role.get("ttl") or lifetimes.mount_default(mount),
-                  role.get("max_ttl") or lifetimes.mount_max(mount))
+        most = role.get("max_ttl") or lifetimes.mount_max(mount)
+        ttl = min(request.get("ttl") or role.get("ttl") or lifetimes.mount_default(mount), most)
         end, bound = end or ttl, role.get("not_after_bound")
+        end = end if bound or "not_after" in role else min(end, most)
         require(end <= (ttl if bound == "ttl-limited" else bound if isinstance(bound, int) else end), "not_after is too late")
         require(end <= cls.ISSUER_TTL or issuer != "err", "it would outlive its issuer")
         return {"before": Seconds(-(begin or -backdated)),

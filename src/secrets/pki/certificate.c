@@ -137,18 +137,21 @@ static int lint(struct request *req, const X509 *certificate, bool is_by_role)
 }
 
 /*
- * Without a subject, the alternative names must be there, and be critical (RFC 5280, 4.2.1.6). A certificate without
- * any name is still signed, because programs use one just to carry a key, such as that of a transit CSR.
+ * Without a subject, the alternative names must be there, and be critical (RFC 5280, 4.2.1.6). A CSR without any name
+ * is still signed verbatim, because programs use such a certificate just to carry a key, such as that of transit.
  */
-static void check_names(struct request *req, X509 *certificate)
+static int check_names(struct request *req, X509 *certificate, bool is_by_role)
 {
     if (X509_NAME_entry_count(X509_get_subject_name(certificate)) > 0)
-        return;
+        return OK;
     int at = X509_get_ext_by_NID(certificate, NID_subject_alt_name, -1);
     if (at >= 0)
         X509_EXTENSION_set_critical(X509_get_ext(certificate, at), 1);
+    else if (is_by_role)
+        return fail(req, ERR_INVALID, "the certificate would have no name: give a common_name or an alternative name");
     else
         reply_warn_in_header(req, "the certificate has neither a subject nor an alternative name: Java refuses it");
+    return OK;
 }
 
 static int check_and_sign(struct request *req, X509 *certificate, bool is_by_role, const struct signer *signer)
@@ -158,9 +161,10 @@ static int check_and_sign(struct request *req, X509 *certificate, bool is_by_rol
         X509_EXTENSION_set_critical(extension, X509_EXTENSION_get_critical(extension));
     }
     int rc = lint(req, certificate, is_by_role);
+    if (rc == OK)
+        rc = check_names(req, certificate, is_by_role);
     if (rc != OK)
         return rc;
-    check_names(req, certificate);
     rc = sign_certificate(req, signer, certificate);
     return rc == ERR_INTERNAL ? failed(req, "unable to sign certificate") : rc;
 }

@@ -138,8 +138,9 @@ const struct field pki_role_fields[] = {
      .choices = "permit duration forbid"},
     {"not_after", FIELD_STRING, "Fixed end of the validity period, as 2030-01-31T12:00:00Z, instead of ttl."},
     {"not_after_bound", FIELD_STRING,
-     "Whether requests can set not_after: permit (default), ttl-limited (within ttl and max_ttl), forbid, or the "
-     "latest time allowed."},
+     "Limit on a requested not_after: max-ttl (default) cuts it to max_ttl, ttl-limited refuses one beyond ttl, forbid "
+     "refuses any, and a time refuses a later one. permit allows any; in a role last written before version 2.7, it "
+     "acts as max-ttl."},
     {0},
 };
 

@@ -198,8 +198,8 @@ int pki_sign(struct request *req)
 static int take_terms(struct request *req, json_t *role)
 {
     static const char *const terms[] = {
-        "ttl",        "max_ttl",          "generate_lease",      "outlives_token", "no_store",
-        "issuer_ref", "not_before_bound", "not_before_duration", "not_after_bound"};
+        "ttl",        "max_ttl",          "generate_lease",      "outlives_token",  "no_store",
+        "issuer_ref", "not_before_bound", "not_before_duration", "not_after_bound", ROLE_CHOSE_PERMIT};
     const json_t *named;
     if (json_object_get(req->captures, "role") == NULL)
         return OK;

@@ -61,7 +61,7 @@ static const struct route routes[] = {
     {"roles/", OP_LIST, record_route_list, 0, "List the roles.", list_fields, .records = &pki_role_records},
     {"roles/:name", OP_UPDATE, pki_role_write, 0, "Create or replace a role.", pki_role_fields, NULL},
     {"roles/:name", OP_PATCH, pki_role_patch, 0, "Change part of a role.", pki_role_fields, NULL},
-    {"roles/:name", OP_READ, record_route_read, 0, "Read a role.", .records = &pki_role_records},
+    {"roles/:name", OP_READ, pki_role_read, 0, "Read a role.", .records = &pki_role_records},
     {"roles/:name", OP_DELETE, record_route_delete, 0, "Delete a role; certificates already issued stay valid.",
      .records = &pki_role_records},
 

@@ -317,6 +317,7 @@ static const struct import_param role_params[] = {
     {"allowed_ip_sans_cidr", "allowed_ip_sans_cidr", IMPORT_NETWORKS},
     {"not_before", "not_before", IMPORT_IF_SET},
     {"not_after", "not_after", IMPORT_IF_SET},
+    {"not_after_bound", "permit", IMPORT_DROP_DEFAULT}, /* the source stores it unasked */
     {"serial_number_source", "json-csr", IMPORT_DROP_DEFAULT},
     {"no_store_metadata", NULL, IMPORT_AS_IS}, /* Coffer never stores certificate metadata */
     {0},

@@ -163,6 +163,14 @@ extern const char *const url_kinds[]; /* ends with NULL */
 
 /* ---- role.c ---- */
 
+/*
+ * True in a role whose author asked for not_after_bound=permit. Up to version 2.6 that value was stored as the default,
+ * so without this member it means max-ttl. Not shown. A node of version 2.6 ignores it, and permits as it should.
+ */
+#define ROLE_CHOSE_PERMIT "chose_permit"
+
+/* Whether the maximum TTL applies to a requested not_after. */
+bool pki_role_cuts_not_after(const json_t *role);
 /* The request's. ERR_NOTFOUND, unsaid. */
 int pki_role_load(struct request *req, const char *name, json_t **ret_role) MUST_CHECK;
 /* The same, shared with other requests: it must not be changed. */
@@ -180,9 +188,9 @@ int policies_settle(struct request *req, json_t *role) MUST_CHECK;
 
 struct order {
     const json_t *role;
-    X509_REQ *csr;       /* or NULL: the key is made here */
-    EVP_PKEY *csr_key;   /* key_der_of_csr(); borrowed */
-    const struct ca *ca; /* who signs; NULL: itself */
+    X509_REQ *csr;            /* or NULL: the key is made here */
+    EVP_PKEY *csr_key;        /* key_der_of_csr(); borrowed */
+    const struct ca *ca;      /* who signs; NULL: itself */
     const char *external_ref; /* without a ca: key_external_ref() of its own key */
     bool is_ca;
     bool copies_csr; /* its subject and extensions are taken as they are */
@@ -380,6 +388,7 @@ int pki_config_issuers_write(struct request *req);
 int pki_config_keys_read(struct request *req);
 int pki_config_keys_write(struct request *req);
 
+int pki_role_read(struct request *req);
 int pki_role_write(struct request *req);
 int pki_role_patch(struct request *req);
 extern const struct record_kind pki_role_records;

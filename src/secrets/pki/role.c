@@ -2,6 +2,7 @@
 /* role.c — what may stand in the certificates of somebody. A role is stored as it is shown. */
 #include <string.h>
 
+#include "base/format.h"
 #include "core/engine/lease.h"
 #include "core/engine/record.h"
 #include "secrets/pki/extensions.h"
@@ -23,7 +24,7 @@ static const char usual[] =
     "\"ou\": [], \"organization\": [], \"country\": [], \"locality\": [], \"province\": [], \"street_address\": [],"
     "\"postal_code\": [], \"require_cn\": true, \"cn_validations\": [\"email\", \"hostname\"],"
     "\"policy_identifiers\": [], \"basic_constraints_valid_for_non_ca\": false, \"not_before_duration\": 30,"
-    "\"not_before\": \"\", \"not_before_bound\": \"permit\", \"not_after\": \"\", \"not_after_bound\": \"permit\"}";
+    "\"not_before\": \"\", \"not_before_bound\": \"permit\", \"not_after\": \"\", \"not_after_bound\": \"max-ttl\"}";
 
 /* What differs in one that allows anything. */
 static const char anything[] =
@@ -68,7 +69,62 @@ json_t *pki_role_of_request(struct request *req)
     return role;
 }
 
+bool pki_role_cuts_not_after(const json_t *role)
+{
+    const char *bound = json_str(role, "not_after_bound", "");
+    return strcmp(bound, "max-ttl") == 0 ||
+           (strcmp(bound, "permit") == 0 && !json_flag(role, ROLE_CHOSE_PERMIT, false));
+}
+
 /* ---- Requests ---- */
+
+static void reply_role(struct request *req, json_t *role)
+{
+    json_t *shown = json_copy(role);
+    json_object_del(shown, ROLE_CHOSE_PERMIT);
+    reply_data(req, shown);
+}
+
+int pki_role_read(struct request *req)
+{
+    json_t *role;
+    int rc = pki_role_load(req, capture(req, "name"), &role);
+    if (rc == OK)
+        reply_role(req, role);
+    return rc;
+}
+
+/* Whether the request sends back all of a role whose permit nobody chose, as an editor does to change something else.
+ */
+static bool repeats_unchosen_permit(struct request *req)
+{
+    const char *name;
+    json_t *stored, *value;
+    if (pki_role_load(req, capture(req, "name"), &stored) != OK || !pki_role_cuts_not_after(stored) ||
+        strcmp(json_str(stored, "not_after_bound", ""), "permit") != 0)
+        return false;
+    json_object_foreach(stored, name, value) {
+        if (json_object_get(request_data(req), name) == NULL)
+            return false;
+    }
+    return true;
+}
+
+/* Version 2.6 would issue nothing with max-ttl, so until format 9 the default is stored as it was there. */
+static int take_not_after_bound(struct request *req, json_t *role)
+{
+    const char *given = field_str(req, "not_after_bound", NULL);
+    if (given != NULL)
+        json_object_del(role, ROLE_CHOSE_PERMIT);
+    if (given != NULL && strcmp(given, "max-ttl") == 0)
+        return request_require_format(req, FORMAT_2_7, "not_after_bound=max-ttl");
+    if (given != NULL && strcmp(given, "permit") == 0 && !repeats_unchosen_permit(req))
+        json_object_set_new(role, ROLE_CHOSE_PERMIT, json_true());
+    if (pki_role_cuts_not_after(role))
+        json_object_set_new(role, "not_after_bound",
+                            json_string(request_format(req) >= FORMAT_2_7 ? "max-ttl" : "permit"));
+    return OK;
+}
 
 /* Clients of Vault do not know this setting, so it survives a write that replaces the role. */
 static int keep_subject_order(struct request *req, json_t *role)
@@ -121,6 +177,8 @@ static int save(struct request *req, json_t *role)
     if (rc == OK)
         rc = check_extensions(req, role);
     if (rc == OK)
+        rc = take_not_after_bound(req, role);
+    if (rc == OK)
         rc = take_subject_order(req, role);
     if (rc == OK)
         rc = take_outlives_token(req, role);
@@ -132,7 +190,7 @@ static int save(struct request *req, json_t *role)
         reply_warn(req, "there is no issuer %s yet", json_str(role, "issuer_ref", ""));
     }
     if (rc == OK)
-        reply_data(req, json_incref(role));
+        reply_role(req, role);
     return rc;
 }
 

@@ -7,6 +7,7 @@
 
 #include "base/cidr.h"
 #include "base/clock.h"
+#include "base/str.h"
 #include "secrets/pki/extensions.h"
 #include "secrets/pki/pki_private.h"
 
@@ -64,7 +65,7 @@ static int check_times(struct request *req, const json_t *role)
     if (strcmp(before, "permit") != 0 && strcmp(before, "duration") != 0 && strcmp(before, "forbid") != 0)
         return fail(req, ERR_INVALID,
                     "Unknown value for field `not_before_bound`. Possible values are `permit` `duration` or `forbid`");
-    if (strcmp(after, "permit") != 0 && strcmp(after, "ttl-limited") != 0 && strcmp(after, "forbid") != 0 &&
+    if (!str_is_one_of(after, PARAMETERS("max-ttl", "permit", "ttl-limited", "forbid")) &&
         !clock_parse_rfc3339_s(after, &until_s))
         return fail(req, ERR_INVALID,
                     "Unknown value for field `not_after_bound`. Possible values are `permit`, "

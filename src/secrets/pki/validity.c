@@ -2,13 +2,16 @@
 /* validity.c — from when until when a certificate is good: what is asked for, what the role lets, how long its issuer
  * is. */
 #include <string.h>
+#include <sys/param.h>
 #include <time.h>
 
 #include "base/clock.h"
+#include "base/str.h"
 #include "core/engine/request.h"
 #include "secrets/pki/pki_private.h"
 
 #define NOT_BEFORE_DURATION_S 30 /* clocks that are behind */
+#define YEAR_9999_S           INT64_C(253370764800)
 
 const char *time_text(struct request *req, int64_t seconds)
 {
@@ -59,26 +62,50 @@ static int take_beginning(struct request *req, struct order *order, int64_t now_
 
 /* ---- Until when ---- */
 
-static int64_t wanted_ttl_s(struct request *req, const struct order *order)
+static int64_t max_ttl_s(const struct request *req, const struct order *order)
 {
-    int64_t ttl_s = field_int(req, "ttl", 0), max_s = json_int(order->role, "max_ttl", 0);
-    if (ttl_s == 0)
-        ttl_s = json_int(order->role, "ttl", 0);
-    if (ttl_s == 0)
-        ttl_s = mount_default_ttl_s(req, req->mount);
-    if (max_s == 0)
-        max_s = mount_max_ttl_s(req, req->mount);
-    if (ttl_s > max_s)
-        reply_warn(req, "the certificate is good for %lld seconds, which is the most that is allowed here",
-                   (long long)max_s);
-    return ttl_s < max_s ? ttl_s : max_s;
+    int64_t role_s = json_int(order->role, "max_ttl", 0);
+    return role_s > 0 ? role_s : mount_max_ttl_s(req, req->mount);
 }
 
-static int check_bound(struct request *req, const struct order *order, int64_t limit_s)
+static int64_t wanted_ttl_s(const struct request *req, const struct order *order)
+{
+    int64_t ttl_s = field_int(req, "ttl", 0);
+    if (ttl_s == 0)
+        ttl_s = json_int(order->role, "ttl", 0);
+    return ttl_s != 0 ? ttl_s : mount_default_ttl_s(req, req->mount);
+}
+
+static void cut_to_max_ttl(struct request *req, struct order *order, int64_t now_s)
+{
+    int64_t max_s = max_ttl_s(req, order);
+    if (order->not_after_s <= now_s + max_s)
+        return;
+    order->not_after_s = now_s + max_s;
+    reply_warn(req, "the certificate is good for %lld seconds, which is the most that is allowed here",
+               (long long)max_s);
+}
+
+/* The year 9999 means "never expires" (RFC 5280, 4.1.2.5). Devices get such a certificate once, so it is not cut. */
+static int limit_requested_end(struct request *req, struct order *order, int64_t now_s)
+{
+    if (order->is_ca || json_str(order->role, "not_after", "")[0] != '\0' || !pki_role_cuts_not_after(order->role))
+        return OK;
+    if (order->not_after_s >= YEAR_9999_S)
+        return fail(req, ERR_INVALID,
+                    "not_after is beyond the maximum TTL of %lld seconds: a certificate that never expires needs a "
+                    "role with not_after_bound=permit",
+                    (long long)max_ttl_s(req, order));
+    cut_to_max_ttl(req, order, now_s);
+    return OK;
+}
+
+static int check_bound(struct request *req, const struct order *order, int64_t now_s)
 {
     const char *bound = json_str(order->role, "not_after_bound", "");
+    int64_t limit_s = now_s + MIN(wanted_ttl_s(req, order), max_ttl_s(req, order));
     int rc = OK;
-    if (strcmp(bound, "permit") == 0 || strcmp(bound, "forbid") == 0)
+    if (str_is_one_of(bound, PARAMETERS("max-ttl", "permit", "forbid")))
         return OK;
     if (strcmp(bound, "ttl-limited") != 0)
         rc = time_read(req, "not_after_bound", bound, &limit_s);
@@ -89,20 +116,28 @@ static int check_bound(struct request *req, const struct order *order, int64_t l
     return rc;
 }
 
+static int take_date(struct request *req, struct order *order, const char *text, int64_t now_s)
+{
+    if (field_int(req, "ttl", 0) > 0)
+        return fail(req, ERR_INVALID,
+                    "Either ttl or not_after should be provided. Both should not be provided in the same request.");
+    int rc = time_read(req, "not_after", text, &order->not_after_s);
+    return rc == OK ? limit_requested_end(req, order, now_s) : rc;
+}
+
 static int take_end(struct request *req, struct order *order, int64_t now_s)
 {
     const char *text;
     int rc = choose_text(req, order, "not_after", "not_after_bound", &text);
-    if (rc == OK && text[0] != '\0' && field_int(req, "ttl", 0) > 0)
-        return fail(req, ERR_INVALID,
-                    "Either ttl or not_after should be provided. Both should not be provided in the same request.");
     if (rc != OK)
         return rc;
-    int64_t limit_s = now_s + wanted_ttl_s(req, order);
-    order->not_after_s = limit_s;
-    if (text[0] != '\0')
-        rc = time_read(req, "not_after", text, &order->not_after_s);
-    return rc == OK ? check_bound(req, order, limit_s) : rc;
+    if (text[0] != '\0') {
+        rc = take_date(req, order, text, now_s);
+    } else {
+        order->not_after_s = now_s + wanted_ttl_s(req, order);
+        cut_to_max_ttl(req, order, now_s);
+    }
+    return rc == OK ? check_bound(req, order, now_s) : rc;
 }
 
 /* An authority is checked by itself: it may outlive the one that has signed it. */
@@ -117,7 +152,7 @@ static int fit_issuer(struct request *req, struct order *order)
                    time_text(req, end_s));
     if (order->not_after_s <= end_s || strcmp(behavior, "permit") == 0)
         return OK;
-    if (strcmp(behavior, "truncate") != 0)
+    if (strcmp(behavior, "truncate") != 0 || end_s <= request_clock_s(req))
         return fail(
             req, ERR_INVALID,
             "cannot satisfy request, as TTL would result in notAfter of %s that is beyond the expiration of the CA "

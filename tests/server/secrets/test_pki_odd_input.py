@@ -223,14 +223,14 @@ def test_an_odd_ca_and_odd_roles_of_an_earlier_release_go_on_issuing(nodes: Any)
         node.root.write("pki/roles/new", **{field: value}).refused(400, "could not parse")
 
 
-def test_a_certificate_without_a_subject_has_critical_alternative_names_or_a_warning(ca: Client) -> None:
+def test_a_certificate_without_a_subject_has_critical_alternative_names_or_is_signed_only_verbatim(ca: Client) -> None:
     names = seq(oid("551d11"), der(4, seq(der(0x82, b"a.example.com"))))
     for subject, is_critical in (seq(), True), (PLAIN_SUBJECT, False):
         assert parsed(verbatim(ca, subject, names)).extensions.get_extension_for_class(x509.SubjectAlternativeName).critical == is_critical
     for no_names in b"", seq(oid("551d11"), der(4, seq())):
         assert "neither a subject" in verbatim(ca, seq(), no_names).ok(200).headers["X-Coffer-Warning"]
     ca.write("pki/roles/nameless", **OPEN_ROLE, require_cn=False).ok(200)
-    assert "neither a subject" in ca.write("pki/issue/nameless").ok(200).headers["X-Coffer-Warning"]
+    ca.write("pki/issue/nameless").refused(400, "would have no name")
     assert parsed(ca.write("pki/issue/nameless", ip_sans="192.0.2.1")).extensions.get_extension_for_class(x509.SubjectAlternativeName).critical
 
 

@@ -107,7 +107,9 @@ static int issue(struct request *req, const struct acme *acme, const struct ca *
     take_names_from_csr(acme->role);
     if (!json_flag(acme->config, "allow_role_ext_key_usage", false))
         limit_to_server_auth(acme->role);
-    if (ttl_s == 0 || ttl_s > most_s) /* whoever proves something now has not proved it for ever */
+    if (ttl_s == 0)
+        ttl_s = mount_max_ttl_s(req, req->mount);
+    if (ttl_s > most_s) /* whoever proves something now has not proved it for ever */
         json_object_set_new(acme->role, "max_ttl", json_integer(most_s));
     int rc = order_take(req, &order);
     if (rc == OK && !is_for(req, &order, identifiers))
