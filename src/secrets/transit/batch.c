@@ -49,8 +49,7 @@ static size_t find_misfit(json_t *item)
     size_t first = N_MEMBERS;
     const char *name;
     const json_t *value;
-    json_object_foreach(item, name, value)
-    {
+    json_object_foreach(item, name, value) {
         size_t i = member_named(name);
         if (i < first && !json_is_null(value) &&
             !(members[i].is_number ? json_is_integer(value) : json_is_string(value)))
@@ -99,7 +98,7 @@ static json_t *with_version(json_t *version, json_t *item)
 /* These cannot count for all items: ciphertexts that were made with them beside the batch would no longer decrypt. */
 static void warn_of_ignored(struct request *req)
 {
-    static const char *const names[] = {"associated_data", "context", "nonce"};
+    static const char *const names[] = {"context", "nonce"};
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
         if (field_str(req, names[i], "")[0] != '\0')
             reply_warn(req, "%s is ignored beside batch_input: give it in each item", names[i]);
@@ -118,12 +117,15 @@ int batch_items(struct request *req, bool takes_numbers, json_t **ret_items)
         return fail(req, ERR_INVALID, "failed to parse batch input: source data must be an array or slice");
     if (json_array_size(given) == 0)
         return fail(req, ERR_INVALID, "missing batch input to process");
+    if (field_str(req, "associated_data", "")[0] != '\0')
+        return fail(req, ERR_INVALID,
+                    "associated_data cannot be beside batch_input: give it in each item, or leave it out for "
+                    "ciphertexts that were made this way, which have none");
     warn_of_ignored(req);
     json_t *version = field_json(req, "key_version");
     *ret_items = json_array();
     request_own(req, *ret_items);
-    json_array_foreach(given, i, item)
-    {
+    json_array_foreach(given, i, item) {
         json_t *taken = with_version(version, takes_numbers ? with_digits(item) : json_incref(item));
         json_array_append_new(*ret_items, taken);
         int rc = check_item(req, i, taken);
@@ -138,8 +140,7 @@ int batch_check_contexts(struct request *req, const json_t *items)
     bool has_first = json_str(json_array_get(items, 0), "context", "")[0] != '\0';
     const json_t *item;
     size_t i;
-    json_array_foreach(items, i, item)
-    {
+    json_array_foreach(items, i, item) {
         if ((json_str(item, "context", "")[0] != '\0') != has_first)
             return fail(req, ERR_INVALID, "context should be set either in all the request blocks or in none");
     }
@@ -267,8 +268,7 @@ static int bring_versions(struct request *req, json_t *key, const json_t *items)
     size_t i;
     if (json_int(key, "latest_version", 0) == 1)
         return OK;
-    json_array_foreach(items, i, item)
-    {
+    json_array_foreach(items, i, item) {
         int rc = key_bring(req, key, json_int(item, "key_version", 0));
         for (size_t k = 0; rc == OK && k < sizeof texts / sizeof texts[0]; k++)
             rc = key_bring(req, key, versioned_number(json_str(item, texts[k], "")));

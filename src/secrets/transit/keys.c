@@ -19,6 +19,20 @@ static int save_and_describe(struct request *req, json_t *key)
     return rc == OK ? describe_key(req, key, &no_context) : rc;
 }
 
+/* Creating a key again is harmless, unless the caller would go on to use it as another kind of key. */
+static int describe_existing(struct request *req, const json_t *key)
+{
+    static const char *const flags[] = {"derived", "convergent_encryption"};
+    const char *name = capture(req, "name"), *type = json_str(key, "type", "");
+    if (key_type_named(field_str(req, "type", type)) != key_type_named(type))
+        return fail(req, ERR_INVALID, "key %s already exists with type %s", name, type);
+    for (size_t i = 0; i < sizeof flags / sizeof flags[0]; i++)
+        if (field_bool(req, flags[i], false) && !json_flag(key, flags[i], false))
+            return fail(req, ERR_INVALID, "key %s already exists without %s", name, flags[i]);
+    reply_warn(req, "key %s already existed", name);
+    return describe_key(req, key, &no_context);
+}
+
 int transit_key_create(struct request *req)
 {
     const char *name = capture(req, "name"), *type = field_str(req, "type", "aes256-gcm96");
@@ -35,10 +49,8 @@ int transit_key_create(struct request *req)
     if (wishes.type == NULL)
         return fail(req, ERR_INVALID, "unknown key type %.64s", type);
     int rc = key_load(req, name, &key);
-    if (rc == OK) {
-        reply_warn(req, "key %s already existed", name);
-        return describe_key(req, key, &no_context);
-    }
+    if (rc == OK)
+        return describe_existing(req, key);
     if (rc == ERR_NOTFOUND)
         rc = key_new(req, name, &wishes, &key);
     if (rc == OK)

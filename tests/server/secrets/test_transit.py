@@ -438,8 +438,32 @@ def test_a_key_version_beside_a_batch_is_for_the_items_that_name_none(root: Clie
 
 
 @pytest.mark.coffer_only
-@pytest.mark.parametrize("name", ["associated_data", "context"])
-def test_what_is_ignored_beside_a_batch_is_named_in_a_warning(root: Client, transit: str, name: str) -> None:
+@pytest.mark.parametrize("verb", ["encrypt", "decrypt", "rewrap"])
+def test_associated_data_beside_a_batch_is_refused_unless_it_is_empty(root: Client, transit: str, verb: str) -> None:
+    [made] = root.write(f"{transit}/encrypt/k", batch_input=[{"plaintext": TEXT}]).ok(200).data["batch_results"]
+    for item in {}, {"associated_data": TEXT}, {"associated_data": ""}:
+        batch = [made | {"plaintext": TEXT} | item]
+        root.write(f"{transit}/{verb}/k", batch_input=batch, associated_data=TEXT).refused(400, "give it in each item")
+    for empty in "", None:
+        root.write(f"{transit}/{verb}/k", batch_input=[made | {"plaintext": TEXT}], associated_data=empty).ok(200)
+
+
+@pytest.mark.coffer_only
+def test_a_key_is_created_again_only_as_the_kind_that_it_is(root: Client, transit: str) -> None:
+    kinds = [{"type": "aes256-gcm96"}, {"type": "aes128-gcm96"}, {"type": "ed25519"}, {"type": "aes256-gcm96", "derived": True},
+             {"type": "aes256-gcm96", "derived": True, "convergent_encryption": True}]
+    for number, kind in enumerate(kinds):
+        path = f"{transit}/keys/kind{number}"
+        made = root.write(path, **kind).ok(200).data
+        for again in [*kinds, {}]:
+            answer = root.write(path, **{"derived": False} | again)
+            assert answer.status == (200 if again.items() <= kind.items() else 400), (kind, again)
+        assert root.read(path).ok(200).data == made
+
+
+@pytest.mark.coffer_only
+def test_a_context_beside_a_batch_is_named_in_a_warning(root: Client, transit: str) -> None:
+    name = "context"
     warning = f"{name} is ignored beside batch_input: give it in each item"
     made = root.write(f"{transit}/encrypt/k", batch_input=[{"plaintext": TEXT}], **{name: TEXT}).ok(200)
     opened = root.write(f"{transit}/decrypt/k", batch_input=made.data["batch_results"], **{name: TEXT}).ok(200)
