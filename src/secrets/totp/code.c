@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/duration.h"
+#include "base/format.h"
 #include "secrets/totp/totp_private.h"
 
 static int find_key(struct request *req, json_t **ret_key)
@@ -30,6 +31,24 @@ int totp_code_read(struct request *req)
     return rc;
 }
 
+static int accept_code(struct request *req, json_t *key, int64_t period)
+{
+    if (!totp_spend(key, period))
+        return fail(req, ERR_INVALID, "code already used; wait until the next time period");
+    json_object_del(key, "failed");
+    json_object_del(key, "last");
+    return record_save(req, &totp_keys, capture(req, "name"), key);
+}
+
+/* Version 2.6 would ignore the count, and show it as a setting of the key. */
+static int count_wrong_code(struct request *req, json_t *key)
+{
+    if (request_format(req) < FORMAT_2_7)
+        return OK;
+    totp_count_wrong(req, key);
+    return record_save(req, &totp_keys, capture(req, "name"), key);
+}
+
 int totp_code_check(struct request *req)
 {
     const char *code = field_str(req, "code", "");
@@ -40,12 +59,13 @@ int totp_code_check(struct request *req)
     int rc = find_key(req, &key);
     if (rc == OK && (int64_t)strlen(code) != json_int(key, "digits", 0))
         return fail(req, ERR_INVALID, "invalid number of digits for the code");
+    if (rc == OK && totp_is_blocked(req, key, TOTP_ATTEMPTS_MAX))
+        return fail(req, ERR_INVALID, "too many wrong codes; try again in %lld seconds",
+                    (long long)(json_int(key, "last", 0) + json_int(key, "period", 0) - request_clock_s(req)));
     if (rc == OK)
         rc = totp_find_period(req, key, code, &period);
-    if (rc == OK && period != 0 && !totp_spend(key, period))
-        rc = fail(req, ERR_INVALID, "code already used; wait until the next time period");
-    if (rc == OK && period != 0)
-        rc = record_save(req, &totp_keys, capture(req, "name"), key);
+    if (rc == OK)
+        rc = period != 0 ? accept_code(req, key, period) : count_wrong_code(req, key);
     if (rc == OK)
         reply_data(req, json_pack("{s:b}", "valid", period != 0));
     return rc;

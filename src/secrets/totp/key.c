@@ -8,6 +8,9 @@
 static const char usual[] = "{\"issuer\": \"\", \"account_name\": \"\", \"period\": 30, \"algorithm\": \"SHA1\","
                             "\"digits\": 6, \"skew\": 1, \"key\": \"\", \"spent\": []}";
 
+/* What the verification of codes notes in a key. */
+static const char *const usage_members[] = {"spent", "failed", "last", NULL};
+
 const struct record_kind totp_keys = {.dir = "keys/"};
 
 int totp_key_read(struct request *req)
@@ -18,7 +21,8 @@ int totp_key_read(struct request *req)
         return rc;
     json_object_del(key, "key");
     json_object_del(key, "skew");
-    json_object_del(key, "spent");
+    for (const char *const *name = usage_members; *name != NULL; name++)
+        json_object_del(key, *name);
     reply_data(req, json_incref(key));
     return OK;
 }
@@ -79,16 +83,19 @@ static int check_brought(struct request *req, const json_t *key)
     return totp_code_of(req, key, 1, code);
 }
 
-/* Whoever brings the same key again, as programs do that keep settings in files, makes no code good again. */
+/* Whoever brings the same key again, as programs do that keep settings in files, makes no code good again,
+ * and gains no attempts. */
 static int keep_spent(struct request *req, json_t *key)
 {
     json_t *before;
     int rc = record_load(req, &totp_keys, capture(req, "name"), &before);
     if (rc != OK)
         return rc == ERR_NOTFOUND ? OK : rc;
-    if (secret_equal_str(json_str(before, "key", ""), json_str(key, "key", "")) &&
-        json_int(before, "period", 0) == json_int(key, "period", 0))
-        json_object_set(key, "spent", json_object_get(before, "spent"));
+    bool is_same = secret_equal_str(json_str(before, "key", ""), json_str(key, "key", "")) &&
+                   json_int(before, "period", 0) == json_int(key, "period", 0);
+    for (const char *const *name = usage_members; is_same && *name != NULL; name++)
+        if (json_object_get(before, *name) != NULL)
+            json_object_set(key, *name, json_object_get(before, *name));
     return OK;
 }
 

@@ -6,12 +6,14 @@ import concurrent.futures
 import io
 import time
 import urllib.parse
+from typing import Any
 
 import pytest
 import zxingcpp
 from PIL import Image
 
 from lib.authenticator import code_of
+from lib.client import Client
 
 KEY = base64.b32encode(b"12345678901234567890").decode()
 DAY = 86400  # as a period it hardly ends while a test runs
@@ -100,3 +102,48 @@ def test_no_code_is_good_again_when_others_were_used_since_or_the_key_was_writte
         root.write(f"{totp}/keys/k", key=KEY, period=period).ok(204)
         time.sleep(0.3)
     assert len(used) == len(set(used)) and 4 <= len(used) <= 8, used
+
+
+def wrong_code() -> str:
+    return min({"000000", "000001", "000002", "000003"} - {code_of(KEY, DAY, away=away) for away in (-1, 0, 1)})
+
+
+@pytest.mark.coffer_only
+@pytest.mark.parametrize("n_wrong", [0, 4, 5, 6, 30])
+def test_five_wrong_codes_block_their_key_alone_even_if_they_come_at_once(root: Client, totp: str, n_wrong: int) -> None:
+    for name in "k", "other":
+        root.write(f"{totp}/keys/{name}", key=KEY, period=DAY).ok(204)
+    with concurrent.futures.ThreadPoolExecutor(8) as pool:
+        statuses = list(pool.map(lambda _: root.write(f"{totp}/code/k", code=wrong_code()).status, range(n_wrong)))
+    assert sorted(statuses) == [200] * min(n_wrong, 5) + [400] * (n_wrong - 5)
+    root.write(f"{totp}/keys/k", key=KEY, period=DAY).ok(204)
+    assert root.read(f"{totp}/keys/k").ok(200).data == root.read(f"{totp}/keys/other").data
+    answer = root.write(f"{totp}/code/k", code=code_of(KEY, DAY))
+    assert answer.ok(200).data["valid"] if n_wrong < 5 else "too many wrong codes" in answer.errors[0]
+    assert root.write(f"{totp}/code/other", code=code_of(KEY, DAY)).ok(200).data["valid"]
+
+
+@pytest.mark.coffer_only
+def test_a_right_code_or_a_period_without_attempts_restarts_the_count(nodes: Any) -> None:
+    node = nodes.node(faults=True)
+    node.start()
+    root = node.ready().root
+    root.write("sys/mounts/totp", type="totp").ok(204)
+    root.write("totp/keys/k", key=KEY, period=DAY).ok(204)
+    for code in [wrong_code()] * 4 + [code_of(KEY, DAY)] + [wrong_code()] * 5:
+        root.write("totp/code/k", code=code).ok(200)
+    node.restart_with_clock(DAY - 600)
+    node.root.write("totp/code/k", code=code_of(KEY, DAY, away=1)).refused(400, "too many wrong codes")
+    node.restart_with_clock(DAY)
+    assert node.root.write("totp/code/k", code=code_of(KEY, DAY, away=1)).ok(200).data["valid"]
+
+
+@pytest.mark.coffer_only
+def test_wrong_codes_are_not_counted_before_format_9(nodes: Any) -> None:
+    node = nodes.node(env={"COFFER_TEST_FORMAT": "8"})
+    node.start()
+    root = node.ready().root
+    root.write("sys/mounts/totp", type="totp").ok(204)
+    root.write("totp/keys/k", key=KEY, period=DAY).ok(204)
+    for _ in range(6):
+        assert not root.write("totp/code/k", code=wrong_code()).ok(200).data["valid"]

@@ -97,8 +97,7 @@ bool totp_spend(json_t *key, int64_t period)
 {
     json_t *spent = json_list_at(key, "spent"), *other;
     size_t i;
-    json_array_foreach(spent, i, other)
-    {
+    json_array_foreach(spent, i, other) {
         if (json_integer_value(other) == period)
             return false;
     }
@@ -106,4 +105,21 @@ bool totp_spend(json_t *key, int64_t period)
     if (json_array_size(spent) > SPENT_MAX)
         json_array_remove(spent, 0);
     return true;
+}
+
+static int64_t recent_failures(const struct request *req, const json_t *key)
+{
+    bool is_recent = request_clock_s(req) - json_int(key, "last", 0) < json_int(key, "period", 0);
+    return is_recent ? json_int(key, "failed", 0) : 0;
+}
+
+bool totp_is_blocked(const struct request *req, const json_t *key, int64_t max_attempts)
+{
+    return recent_failures(req, key) >= max_attempts;
+}
+
+void totp_count_wrong(const struct request *req, json_t *key)
+{
+    json_object_set_new(key, "failed", json_integer(recent_failures(req, key) + 1));
+    json_object_set_new(key, "last", json_integer(request_clock_s(req)));
 }

@@ -5,6 +5,7 @@
  *
  * A key is a record: {"key" in base32, "issuer", "account_name", "period" (s), "algorithm", "digits", "skew", "spent"}.
  * Periods are counted since 1970, and spent are the last that a code was taken of: so no code is good twice.
+ * After a wrong code it also has "failed", their count, and "last", the time of the latest one.
  *
  * Devices count by the time of day, so this does, too, and not by the cluster's time.
  */
@@ -14,7 +15,8 @@
 #include "base/buf.h"
 #include "core/engine/request.h"
 
-#define TOTP_CODE_SIZE 9
+#define TOTP_CODE_SIZE    9
+#define TOTP_ATTEMPTS_MAX 5 /* wrong codes in a row, unless an MFA method sets another number */
 
 /* Loads liboath, which keys and codes need. Errors as of library_load(). */
 int totp_load_library(struct err *err) MUST_CHECK;
@@ -34,6 +36,11 @@ int totp_code_of(struct request *req, const json_t *key, int64_t period, char re
 int totp_find_period(struct request *req, const json_t *key, const char *code, int64_t *ret_period) MUST_CHECK;
 /* Notes in the record, which the caller stores, that a code was taken of the period. False: one was before. */
 bool totp_spend(json_t *key, int64_t period);
+
+/* Whether the key has had max_attempts wrong codes, the last one less than a period ago. Check no code then. */
+bool totp_is_blocked(const struct request *req, const json_t *key, int64_t max_attempts);
+/* Counts a wrong code in the record, which the caller stores. The count starts anew after a period without one. */
+void totp_count_wrong(const struct request *req, json_t *key);
 
 /* ---- Between the files ---- */
 

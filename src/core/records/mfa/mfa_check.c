@@ -32,8 +32,7 @@ static bool names_one_of(const json_t *ids, const json_t *groups)
 {
     const json_t *id;
     size_t i;
-    json_array_foreach(ids, i, id)
-    {
+    json_array_foreach(ids, i, id) {
         if (json_object_get(groups, json_string_value(id)) != NULL)
             return true;
     }
@@ -45,8 +44,7 @@ static bool names_person(const json_t *ids, const struct person *person)
 {
     const json_t *merged;
     size_t i;
-    json_array_foreach(json_list_at(person->entity, "merged"), i, merged)
-    {
+    json_array_foreach(json_list_at(person->entity, "merged"), i, merged) {
         if (json_list_has(ids, json_string_value(merged)))
             return true;
     }
@@ -65,8 +63,7 @@ static void add_due(json_t *enforcements, const struct mount *mount, const struc
 {
     json_t *enforcement;
     const char *name;
-    json_object_foreach(enforcements, name, enforcement)
-    {
+    json_object_foreach(enforcements, name, enforcement) {
         if (holds(enforcement, mount, person))
             json_array_append(due, enforcement);
     }
@@ -102,8 +99,7 @@ struct check {
 
 static bool is_blocked(const struct request *req, const json_t *method, const json_t *key)
 {
-    return json_int(key, "failed", 0) >= json_int(method, "max_validation_attempts", 0) &&
-           request_clock_s(req) - json_int(key, "last", 0) < json_int(key, "period", 0);
+    return totp_is_blocked(req, key, json_int(method, "max_validation_attempts", TOTP_ATTEMPTS_MAX));
 }
 
 /* The one code among what he has sent for a method, in either spelling; "": there is none, or a choice. */
@@ -169,8 +165,7 @@ static int refuse_without(struct check *check, const json_t *enforcement)
     const json_t *ids = json_list_at(enforcement, "mfa_method_ids"), *id;
     struct buf lines = BUF_INIT;
     size_t i;
-    json_array_foreach(ids, i, id)
-    {
+    json_array_foreach(ids, i, id) {
         const json_t *method = json_object_get(check->methods, json_string_value(id));
         buf_printf(&lines, "\t* failed to find MFA credentials associated with an MFA method ID %s, method name %s\n",
                    json_string_value(id), json_str(method, "name", ""));
@@ -184,8 +179,7 @@ static int refuse_wrong(struct check *check, const json_t *enforcement)
     struct buf lines = BUF_INIT, all = BUF_INIT;
     int n = 1;
     size_t i;
-    json_array_foreach(ids, i, id)
-    {
+    json_array_foreach(ids, i, id) {
         const json_t *method = json_object_get(check->methods, json_string_value(id));
         buf_printf(&all, "%s%s", i > 0 ? " " : "", json_string_value(id));
         if (sent_for(check, method) == NULL)
@@ -208,8 +202,7 @@ static int check_enforcement(struct check *check, const json_t *enforcement)
     const json_t *ids = json_list_at(enforcement, "mfa_method_ids"), *id;
     bool has_sent = false;
     size_t i;
-    json_array_foreach(ids, i, id)
-    {
+    json_array_foreach(ids, i, id) {
         const json_t *method = json_object_get(check->methods, json_string_value(id)), *sent = sent_for(check, method);
         if (names_one_of(ids, check->passed))
             return OK;
@@ -241,11 +234,8 @@ int mfa_check(struct request *req, const json_t *due, const char *entity_id, con
 
 static void count_wrong(const struct request *req, const json_t *method, json_t *key)
 {
-    bool is_new = request_clock_s(req) - json_int(key, "last", 0) >= json_int(key, "period", 0);
-    if (is_blocked(req, method, key))
-        return;
-    json_object_set_new(key, "failed", json_integer(is_new ? 1 : json_int(key, "failed", 0) + 1));
-    json_object_set_new(key, "last", json_integer(request_clock_s(req)));
+    if (!is_blocked(req, method, key))
+        totp_count_wrong(req, key);
 }
 
 int mfa_count(struct request *req)
@@ -257,8 +247,7 @@ int mfa_count(struct request *req)
     int rc = mfa_usable_methods(req, &methods);
     if (rc == OK)
         rc = mfa_keys(req, entity_id, &keys);
-    json_array_foreach(req->login.wrong_factors, i, id)
-    {
+    json_array_foreach(req->login.wrong_factors, i, id) {
         const char *text = json_string_value(id);
         if (rc == OK && json_object_get(keys, text) != NULL)
             count_wrong(req, json_object_get(methods, text), json_object_get(keys, text));
