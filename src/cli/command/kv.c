@@ -22,24 +22,33 @@ static int take_data(struct cli *cli, json_t **ret_data)
     return data_args_take(cli, 1, ret_data) ? EXIT_OK : EXIT_LOCAL;
 }
 
-static bool is_known_secret(struct cli *cli, const struct kv_place *place)
+/* True or false; neither if the token may not read the secret. */
+static const json_t *secret_exists(struct cli *cli, const struct kv_place *place)
 {
     const json_t *presence = kv_presence(cli, place);
     json_t *existing;
     if (presence != NULL)
-        return json_is_true(json_object_get(presence, "secret"));
-    return api_preflight(cli, kv_path(cli, place, "data"), &existing) == OK;
+        return json_object_get(presence, "secret");
+    if (api_preflight(cli, kv_path(cli, place, "data"), &existing) == OK)
+        return json_true();
+    return cli->status == 404 ? json_false() : NULL;
 }
 
-/* Version 1 of the engine has no check-and-set. At least -cas=0 does not replace a secret that can be seen to exist. */
+/* Version 1 of the engine has no check-and-set. Only -cas=0 can be checked beforehand, by reading the secret. */
 static int check_cas_of_version_1(struct cli *cli, const struct kv_place *place, int64_t cas)
 {
     const char *path = kv_path(cli, place, "data");
     if (place->version > 1 || cas < 0)
         return EXIT_OK;
-    if (cas == 0 && is_known_secret(cli, place))
+    const json_t *exists = cas == 0 ? secret_exists(cli, place) : NULL;
+    if (json_is_true(exists))
         return cli_refuse("Error writing data to %s: the secret exists, and -cas=0 forbids replacing it", path);
-    fputs("WARNING! Version 1 of the kv engine has no check-and-set: -cas does not protect this write.\n", stderr);
+    if (!json_is_false(exists))
+        return cli_refuse("Error writing data to %s: version 1 of the kv engine has no check-and-set. Leave out -cas, "
+                          "or run \"coffer kv enable-versioning\"",
+                          path);
+    fputs("WARNING! Version 1 of the kv engine has no check-and-set: -cas=0 cannot see a simultaneous write.\n",
+          stderr);
     return EXIT_OK;
 }
 
@@ -136,7 +145,8 @@ static int kv_get(struct cli *cli)
     if (place.version > 1)
         query = version_query(cli, option_number(cli, "version", 0));
     else if (option_number(cli, "version", 0) > 0)
-        fputs("WARNING! Version 1 of the kv engine keeps no old versions: -version has no effect.\n", stderr);
+        return cli_refuse("Error reading %s: version 1 of the kv engine keeps no old versions. Leave out -version",
+                          path);
     if (api_read(cli, path, query, &secret))
         return cli_fail(cli, "Error reading %s", path);
     if (secret == NULL)

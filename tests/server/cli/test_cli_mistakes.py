@@ -102,6 +102,19 @@ def test_cas_0_does_not_replace_a_secret_of_version_1(server: Node, cli: Callabl
     assert server.root.read(f"v1/{unique}").data == {"a": "old"}
 
 
+def test_version_1_of_kv_refuses_a_version_that_it_cannot_check(server: Node, cli: Callable, policy_token: Callable, unique: str) -> None:
+    path = f"v1/{unique}"
+    server.root.write(path, a="old").ok(204)
+    writer = policy_token(f'path "{path}" {{ capabilities = ["create", "update"] }}').token
+    for done in cli("kv", "put", "-cas=1", path, "a=new"), cli("kv", "put", "-cas=7", path, "a=new"), server.cli(
+            "kv", "put", "-cas=0", path, "a=new", token=writer):
+        assert done.returncode == 2 and "has no check-and-set" in done.stderr
+    assert server.root.read(path).data == {"a": "old"}
+    done = cli("kv", "get", "-version=1", path)
+    assert (done.returncode, done.stdout) == (2, "") and "keeps no old versions" in done.stderr
+    assert cli("kv", "get", "-version=0", "-field=a", path).stdout == "old"
+
+
 def test_an_api_path_given_to_a_kv_command_gets_a_hint(cli: Callable) -> None:
     assert "You may mean v2/shop/web" in cli("kv", "put", "v2/data/shop/web", "a=1").stderr
     assert "You may mean v2/shop" in cli("kv", "list", "v2/metadata/shop").stderr
