@@ -169,7 +169,8 @@ class Sessions(Aws):
         lifetimes.require_order(role, "default_sts_ttl", "max_sts_ttl")
         require(request["role_arn"] in role["role_arns"] if "role_arn" in request else len(role["role_arns"]) == 1,
                 "the AWS role")
-        ttl = min(request.get("ttl") or role.get("default_sts_ttl", 3600), role.get("max_sts_ttl") or lifetimes.mount_max(mount))
+        ttl = lifetimes.least(request.get("ttl") or role.get("default_sts_ttl", 3600), role.get("max_sts_ttl"),
+                              lifetimes.mount_max(mount))
         require(ttl <= SESSION_S_MAX, "AWS refuses it")
         return {"role": request.get("role_arn", role["role_arns"][0]), "in_aws": Seconds(ttl), "lease": Seconds(ttl),
                 "renewed": []}

@@ -6,7 +6,7 @@ import re
 from collections.abc import Callable
 from typing import Literal
 
-from . import acme, approle, kv, logins, pki, policies, ssh, tokens, transit
+from . import acme, approle, aws, kv, logins, pki, policies, ssh, tokens, transit
 from .framework import Body, Case, Property
 
 
@@ -65,6 +65,21 @@ DIFFERENCES = [
                "A role's not_after_bound holds for its own not_after too."),
     Difference(pki.Validity, "less", lambda role, **_: role.keys() >= {"not_before", "not_before_bound"},
                "A role's not_before_bound holds for its own not_before too."),
+    Difference(pki.Validity, "less", lambda role, request, **_: "not_after" in request and "not_after_bound" not in role,
+               "The maximum TTL holds for a requested not_after too, unless the role has a not_after_bound."),
+    Difference(pki.Domains, "less", lambda role, **_: role.get("require_cn") is False, "A role issues no certificate without any name."),
+    Difference(acme.Orders, "less", lambda mount, **_: mount, "The mount's maximum TTL holds for a role without one."),
+    *(Difference(ssh.Options, direction, lambda role, request: any(ssh.Options.imposed(role, field) for field in request),
+                 "A request adds to the role's critical options and to its extensions with values. It may repeat them, and "
+                 "change only those that the role names.") for direction in ("more", "less")),
+    Difference(ssh.Validity, "less", lambda request, **_: request.get("cert_type") != "host",
+               "A user certificate ends within its mount's maximum TTL, and without a lease it has short default TTLs."),
+    *(Difference(ssh.Validity, direction, lambda request, **_: request.get("ttl") == 0, "A ttl of 0 means the role's, not the mount's.")
+      for direction in ("more", "less")),
+    Difference(ssh.Passwords, "less", lambda mount, **_: "default_lease_ttl" not in mount,
+               "A one-time password lasts an hour, unless its mount has a default TTL."),
+    Difference(aws.Sessions, "less", lambda mount, role, **_: "max_lease_ttl" in mount and "max_sts_ttl" in role,
+               "The mount's maximum TTL holds for a role with a longer max_sts_ttl too."),
     Difference(ssh.Principals, "more", lambda role, entity, **_: has(r"\{\{", role) and entity.get("team") != "web",
                "A template without a usable value allows nobody, but the role's other names stay allowed."),
     Difference(kv.Versions, "less", lambda config, metadata,

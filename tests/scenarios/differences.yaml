@@ -838,7 +838,12 @@
   bao: '"unsupported algorithm *'
   in: [transit_sign]
 
-- why: Vault says so as well; otherwise the type of the key that is there would be taken for the one that was asked for.
+- why: Otherwise the key that is there would be taken for one of the type that was asked for.
+  at: "*"
+  request: PUT transit/keys/a
+  in: [transit]
+
+- why: Vault says as well that the key was there.
   at: [warnings, warnings.0]
   request: POST transit/keys/a
   in: [transit]
@@ -924,6 +929,19 @@
 
 # ---- pki ----
 
+- why: A requested not_after ends within the maximum TTL, unless the role permits more.
+  at: data.not_after_bound
+  coffer: '"max-ttl"'
+  bao: '"permit"'
+  in: [pki, acme]
+
+- why: The same. The date is cut before it is compared with the issuer's.
+  at: errors.0
+  request: POST below/issue/any
+  coffer: '"cannot satisfy request, as TTL would result in notAfter of <time> *'
+  bao: '"cannot satisfy request, as TTL would result in notAfter of 2999-*'
+  in: [pki]
+
 - why: Whoever asks for what is not allowed has made the mistake, not the server.
   at: status
   request: ["POST pki/roles/bad", "POST below/issue/any"]
@@ -998,6 +1016,20 @@
   in: [pki]
 
 # ---- ssh ----
+
+- why: A user certificate without a lease cannot be revoked, so it lasts an hour by default.
+  at: "data.signed_key.0.SSH.good for, in minutes"
+  request: "POST ssh/*/any@all"
+  coffer: "60"
+  bao: "46080"
+  in: [ssh]
+
+- why: A one-time password is for a login that follows at once.
+  at: lease_duration
+  request: POST ssh/creds/otp
+  coffer: "3600"
+  bao: "2764800"
+  in: [ssh]
 
 - why: Who asks for what cannot be has made the mistake, not the server.
   at: status

@@ -10,6 +10,7 @@
 #include "base/secret.h"
 #include "core/engine/lease.h"
 #include "core/engine/request.h"
+#include "core/engine/ttl.h"
 #include "secrets/aws/aws_private.h"
 
 #define TTL_DEFAULT_S       3600
@@ -37,8 +38,7 @@ static int64_t wanted_ttl_s(struct request *req, const json_t *role)
 {
     int64_t fallback = json_int(role, "default_sts_ttl", 0), most = json_int(role, "max_sts_ttl", 0);
     int64_t ttl = field_int(req, "ttl", fallback > 0 ? fallback : TTL_DEFAULT_S);
-    if (most <= 0)
-        most = mount_max_ttl_s(req, req->mount);
+    most = ttl_lesser(most, mount_max_ttl_s(req, req->mount));
     return ttl > most ? most : ttl;
 }
 
