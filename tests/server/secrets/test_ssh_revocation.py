@@ -111,9 +111,11 @@ def test_a_certificate_is_listed_when_a_batch_token_has_shortened_its_lease(admi
     assert listed(admin) == {serial(signed)}
 
 
-def test_a_lease_lasts_as_long_as_its_certificate_also_beyond_the_mounts_maximum_and_the_year_2106(admin: Client) -> None:
+def test_a_lease_lasts_as_long_as_its_certificate_also_beyond_the_year_2106(admin: Client) -> None:
     century = 100 * 365 * 24 * HOUR
     admin.write("ssh/roles/ops", max_ttl=century).ok(204)
+    admin.write("ssh/sign/ops", public_key=openssh.PUBLIC_KEY, ttl=century).refused(400, "larger than maximum allowed 2764800")
+    admin.write("sys/mounts/ssh/tune", max_lease_ttl=century).ok(204)
     signed = sign(admin, ttl=century)
     assert signed.json["lease_duration"] == century and serial(signed) >> 32 == 2**32 - 1
     revoke(admin, signed)

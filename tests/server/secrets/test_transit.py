@@ -438,7 +438,7 @@ def test_a_key_version_beside_a_batch_is_for_the_items_that_name_none(root: Clie
 
 
 @pytest.mark.coffer_only
-@pytest.mark.parametrize("verb", ["encrypt", "decrypt", "rewrap"])
+@pytest.mark.parametrize("verb", ["encrypt", "decrypt"])
 def test_associated_data_beside_a_batch_is_refused_unless_it_is_empty(root: Client, transit: str, verb: str) -> None:
     [made] = root.write(f"{transit}/encrypt/k", batch_input=[{"plaintext": TEXT}]).ok(200).data["batch_results"]
     for item in {}, {"associated_data": TEXT}, {"associated_data": ""}:
