@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "cli/command.h"
-#include "cli/nearest.h"
+#include "base/nearest.h"
 
 #define COMMANDS_MAX 256
 #define WORDS_MAX    4

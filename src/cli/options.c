@@ -11,7 +11,7 @@
 
 #include "base/duration.h"
 #include "base/env.h"
-#include "cli/nearest.h"
+#include "base/nearest.h"
 
 const struct option_def http_options[] = {
     {"address", OPTION_TEXT, "Address of the server. The default is https://127.0.0.1:8200.", NULL, "ADDR"},

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "config/config_keys.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -11,6 +12,7 @@
 #include "base/cidr.h"
 #include "base/duration.h"
 #include "base/log.h"
+#include "base/nearest.h"
 #include "config/config.h"
 
 #define NODE_ID_MAX 63 /* as raft/cluster.h has room for */
@@ -248,6 +250,28 @@ const struct config_key *config_find_key(const struct config_key *keys, const ch
     return NULL;
 }
 
+/* Upper case and dashes do not count as mistakes. Returns NULL if no key is close. */
+static const struct config_key *nearest_key(const struct config_key *keys, const char *name)
+{
+    char typed[64];
+    snprintf(typed, sizeof typed, "%s", name);
+    for (char *c = typed; *c != '\0'; c++)
+        *c = *c == '-' ? '_' : (char)tolower((unsigned char)*c);
+    struct nearest nearest = nearest_to(typed);
+    for (const struct config_key *key = keys; key->name != NULL; key++)
+        nearest_see(&nearest, key->name);
+    return nearest.name != NULL ? config_find_key(keys, nearest.name) : NULL;
+}
+
+int config_check_unknown(const char *file, int line, const struct config_key *keys, const char *name, struct err *err)
+{
+    const struct config_key *meant = nearest_key(keys, name);
+    if (meant != NULL && meant->restricts)
+        return config_fail(err, file, line, "unknown setting \"%.64s\": did you mean \"%s\"?", name, meant->name);
+    config_warn(file, line, "unknown setting \"%.64s\"", name);
+    return OK;
+}
+
 int config_read_keys(const char *file, const struct hcl_body *body, const struct config_key *keys, void *ret,
                      struct err *err)
 {
@@ -255,10 +279,8 @@ int config_read_keys(const char *file, const struct hcl_body *body, const struct
     for (size_t i = 0; rc == OK && i < body->n_items; i++) {
         const struct hcl_item *item = &body->items[i];
         const struct config_key *key = config_find_key(keys, item->key);
-        if (key != NULL)
-            rc = read_key(file, item, key, ret, err);
-        else
-            config_warn(file, item->line, "unknown setting \"%.64s\"", item->key);
+        rc = key != NULL ? read_key(file, item, key, ret, err)
+                         : config_check_unknown(file, item->line, keys, item->key, err);
     }
     return rc;
 }

@@ -39,6 +39,7 @@ struct config_key {
     int (*check)(const char *text, struct err *err); /* of a text, or NULL */
     const char *usual;                               /* what holds when it is not given, for people; or NULL */
     const char *help;                                /* in Markdown; NULL: it has no effect */
+    bool restricts; /* a misspelling would leave the server more open than was meant, and so is an error */
 };
 
 /* Whether two structs that were filled by the keys have the same values. It skips those that are read elsewhere. */
@@ -64,7 +65,10 @@ void config_warn(const char *file, int line, const char *fmt, ...) PRINTF_LIKE(3
 
 /* NULL: it is not there. */
 const struct config_key *config_find_key(const struct config_key *keys, const char *name);
-/* Sets the members of `ret` that the body names. Warns of keys that are not in the table. */
+/* Warns of a setting that is not in the table. ERR_INVALID if it is a near miss of one that restricts. */
+int config_check_unknown(const char *file, int line, const struct config_key *keys, const char *name,
+                         struct err *err) MUST_CHECK;
+/* Sets the members of `ret` that the body names. Other keys go to config_check_unknown(). */
 int config_read_keys(const char *file, const struct hcl_body *body, const struct config_key *keys, void *ret,
                      struct err *err) MUST_CHECK;
 

@@ -18,10 +18,13 @@ struct lockout {
 
 const struct config_key config_lockout_keys[] = {
     {"lockout_threshold", KEY_COUNT, LOCKOUT(threshold), NULL, "`5`",
-     "Number of failed logins in a row that lock a name out."},
-    {"lockout_duration", KEY_SECONDS, LOCKOUT(duration_s), NULL, "`15m`", "How long the name stays locked out."},
+     "Number of failed logins in a row that lock a name out.",
+     .restricts = true},
+    {"lockout_duration", KEY_SECONDS, LOCKOUT(duration_s), NULL, "`15m`", "How long the name stays locked out.",
+     .restricts = true},
     {"lockout_counter_reset", KEY_SECONDS, LOCKOUT(reset_s), NULL, "`15m`",
-     "Time without a failed login after which the count restarts."},
+     "Time without a failed login after which the count restarts.",
+     .restricts = true},
     {"disable_lockout", KEY_BOOL, LOCKOUT(disable), NULL, "`false`", "Never lock names out."},
     {0},
 };

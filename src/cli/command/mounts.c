@@ -11,7 +11,7 @@
 #include "cli/prompt.h"
 #include "cli/output/secret_reply.h"
 #include "cli/help/complete_values.h"
-#include "cli/nearest.h"
+#include "base/nearest.h"
 
 struct mount_kind {
     const char *name;     /* "secrets engine" */

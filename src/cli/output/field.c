@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "cli/nearest.h"
+#include "base/nearest.h"
 #include "cli/output/output.h"
 #include "cli/output/printable.h"
 

@@ -457,6 +457,30 @@ static void warnings(void **state)
     assert_warns(STORAGE "listener \"tcp\" {\n tls_disable = true\n tls_cpiher = 1\n}\n", "c.hcl:4: unknown setting");
 }
 
+static void assert_misspelling_refused(const char *typed, const char *meant)
+{
+    char text[512];
+    snprintf(text, sizeof text, STORAGE "listener \"tcp\" {\n tls_disable = true\n %s = true\n}\n", typed);
+    assert_refused("c.hcl", text, meant);
+}
+
+static void misspelt_restrictions(void **state)
+{
+    static const char name[] = "tls_require_and_verify_client_cert";
+    char typed[sizeof name + 1];
+    (void)state;
+    for (int at = 0; name[at] != '\0'; at++) {
+        snprintf(typed, sizeof typed, "%.*s%s", at, name, name + at + 1);
+        assert_misspelling_refused(typed, name);
+        snprintf(typed, sizeof typed, "%.*ss%s", at + 1, name, name + at + 1);
+        assert_misspelling_refused(typed, name);
+    }
+    assert_misspelling_refused("TLS-require-and-verify-client-certs", name);
+    assert_misspelling_refused("chroot_namspace", "did you mean \"chroot_namespace\"?");
+    assert_refused("c.hcl", STORAGE LISTENER "max_leases_ttl = 5\n", "max_lease_ttl");
+    assert_warns(STORAGE LISTENER "log_levle = \"info\"\n", "unknown setting");
+}
+
 static int make_dir(void **state)
 {
     (void)state;
@@ -489,6 +513,7 @@ int main(void)
         {"the environment wins over the files", environment, NULL, NULL, NULL},
         {"a seal's settings are texts, and its type may be in the environment", seals, NULL, NULL, NULL},
         {"unknown settings are warned of, known ones without effect too", warnings, NULL, NULL, NULL},
+        {"a near miss of a setting that restricts is refused", misspelt_restrictions, NULL, NULL, NULL},
     };
     json_setup();
     log_configure(LOG_WARN, false);

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cli/nearest.h"
+#include "base/nearest.h"
 
 #include <string.h>
 
-#define TYPED_MAX 31
+#define TYPED_MAX 63
 
 /* Counts the insertions, deletions, substitutions and swaps of adjacent letters needed to turn a into b. */
 static int edit_distance(const char *a, const char *b)

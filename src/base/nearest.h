@@ -7,8 +7,8 @@
  *         nearest_see(&nearest, name);
  *     if (nearest.name != NULL) …
  */
-#ifndef COFFER_CLI_NEAREST_H
-#define COFFER_CLI_NEAREST_H
+#ifndef COFFER_BASE_NEAREST_H
+#define COFFER_BASE_NEAREST_H
 
 struct nearest {
     const char *typed;
