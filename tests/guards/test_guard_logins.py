@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """The roles of auth methods, and what a login returns."""
 import pytest
-from guards.team import Team
+from guards.team import Team, child
 
+from lib.client import Client
 from lib.company import Signer
 
 ROLES: dict[str, tuple[str, dict[str, str]]] = {
@@ -49,3 +50,24 @@ def test_a_secret_id_cannot_exceed_the_limits_of_its_role(team: Team, limit: str
                      token_bound_cidrs="127.0.0.0/8").ok()
     team.admin.write("auth/approle/role/app/secret-id", **{limit: beyond}).refused(status, reason)
     team.admin.write("auth/approle/role/app/secret-id", **{limit: within}).ok(200)
+
+
+@pytest.mark.parametrize("route", ["ann/password", "ann", "ANN/password"])
+def test_only_a_recent_login_changes_its_own_password(team: Team, route: str) -> None:
+    def log_in(password: str) -> Client:
+        return team.client(team.anonymous.write("auth/userpass/login/ann", password=password).ok(200).auth["client_token"])
+
+    team.admin.write("sys/auth/userpass", type="userpass").ok()
+    team.admin.write("auth/userpass/users/ann", password="first-password", token_policies="admin").ok()
+    team.admin.write("auth/userpass/users/bob", password="first-password").ok()
+    path, stale = f"auth/userpass/users/{route}", log_in("first-password")
+    team.pass_time(290)
+    stale.write(path, password="second-password").ok(204)
+    team.pass_time(20)
+    for token in stale, child(stale), child(stale, type="batch"):
+        token.write(path, password="third-password").refused(400, "log in again")
+        token.write(path, password_hash="$2a$10$" + "a" * 53).refused(400, "log in again")
+    stale.write("auth/userpass/users/ann", password="second-password", token_ttl="1h").ok(204)
+    stale.write("auth/userpass/users/bob/password", password="third-password").ok(204)
+    log_in("second-password").write(path, password="third-password").ok(204)
+    log_in("third-password")

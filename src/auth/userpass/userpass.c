@@ -107,9 +107,12 @@ static int user_write(struct request *req)
         user = json_object();
         request_own(req, user);
     }
+    const char *hash = arena_strdup(&req->arena, json_str(user, "hash", ""));
     rc = token_params_take(req, user, aliases);
     if (rc == OK)
         rc = take_password(req, user, is_new);
+    if (rc == OK && !json_str_is(user, "hash", hash)) /* tools write the same password again */
+        rc = login_check_recent(req, user_name(req));
     return rc == OK ? save_user(req, user) : rc;
 }
 
@@ -123,6 +126,8 @@ static int password_write(struct request *req)
 {
     json_t *user = NULL;
     int rc = load_for_write(req, &user);
+    if (rc == OK)
+        rc = login_check_recent(req, user_name(req));
     if (rc == OK)
         rc = take_password(req, user, true);
     return rc == OK ? save_user(req, user) : rc;

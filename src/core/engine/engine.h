@@ -364,6 +364,11 @@ int login_as(struct request *req, const char *alias, bool exists) MUST_CHECK;
 int login_check_address(struct request *req, const json_t *cidrs) MUST_CHECK;
 /* The secret is wrong: counts, and returns code with the sentence, as fail() does. */
 int login_refuse(struct request *req, int code, const char *sentence);
+/*
+ * Before the secret of `alias` is replaced. ERR_INVALID, with a message, if that is the caller's own, and its token is
+ * not of a login in the last five minutes: a stolen token must not become a password.
+ */
+int login_check_recent(struct request *req, const char *alias) MUST_CHECK;
 
 /* ---- The mount's storage. Paths are relative to the mount: "roles/x". Errors as in storage/txn/txn.h, already said.
  * ----
