@@ -4,6 +4,8 @@
  */
 #include <strings.h>
 
+#include <strings.h>
+
 #include "base/json.h"
 #include "core/engine/router.h"
 #include "core/records/audit/audit.h"
@@ -39,9 +41,15 @@ int sys_audit_header_read(struct request *req)
     return OK;
 }
 
+/* A read nests `hmac` below the header's name, and writing that back must not turn it off. */
 int sys_audit_header_write(struct request *req)
 {
-    return audit_header_set(req, capture(req, "header"), field_bool(req, "hmac", false));
+    const char *header = capture(req, "header"), *name;
+    bool is_hashed = false;
+    json_t *rule;
+    json_object_foreach(req->data, name, rule)
+        is_hashed |= strcasecmp(name, header) == 0 && json_flag(rule, "hmac", false);
+    return audit_header_set(req, header, field_bool(req, "hmac", is_hashed));
 }
 
 int sys_audit_header_delete(struct request *req)

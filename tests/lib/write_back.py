@@ -40,8 +40,7 @@ EXCEPTIONS = {
     r".*/static-roles/{name}: changes skips_trials": "a write is the way to resume trial logins",
     r"sys/.*/tune: stores (default|max)_lease_ttl|.*/config/auto-tidy: stores revoked_safety_buffer":
         "a read shows the inherited value, as in OpenBao; writing it stops the inheritance",
-    r"sys/config/auditing/request-headers/{header}: changes hmac|sys/config/ui/headers/{header}: refused":
-        "a read has other fields than a write, as in OpenBao",
+    r"sys/config/ui/headers/{header}: refused": "a read has other fields than a write, as in OpenBao",
     r"identity/group/(id/{id}|name/{name}): refused": "a read lists the members of an external group, which only logins set",
     r"[^/]+/metadata/{path}: refused": "with metadata_cas_required, a write must name the version",
     r"[^/]+/config/(issuers|keys): refused": "a mount without a CA shows an empty default, which cannot be set",

@@ -247,10 +247,40 @@ static bool sets_tls_max(struct request *req, const json_t *config)
     return field_given(req, "tls_max_version") && !(is_write_back && mount_has(req, "config") == OK);
 }
 
+static json_t *urls_in(struct request *req, const char *text)
+{
+    json_t *urls = json_array();
+    char *rest = arena_lower(&req->arena, text);
+    request_own(req, urls);
+    for (const char *url; (url = strsep(&rest, DIRECTORY_URL_ENDS)) != NULL;)
+        if (url[0] != '\0')
+            json_array_append_new(urls, json_string(url));
+    return urls;
+}
+
+static bool adds_server(struct request *req, const json_t *config)
+{
+    const json_t *known = urls_in(req, json_str(config, "url", "")), *given = urls_in(req, field_str(req, "url", ""));
+    for (size_t i = 0; i < json_array_size(given); i++)
+        if (!json_list_has(known, json_string_value(json_array_get(given, i))))
+            return true;
+    return false;
+}
+
+/* The stored bindpass is never sent to another server: whoever changes the address may not know it. */
+static int check_new_servers(struct request *req, const json_t *config)
+{
+    if (json_str(config, "bindpass", "")[0] == '\0' || field_given(req, "bindpass") || !adds_server(req, config))
+        return OK;
+    return fail(req, ERR_INVALID, "'bindpass' must be given with a new 'url': the stored one is not sent to another server");
+}
+
 int ldap_config_write(struct request *req)
 {
     json_t *config;
     int rc = ldap_config_load(req, &config);
+    if (rc == OK)
+        rc = check_new_servers(req, config);
     if (rc != OK)
         return rc;
     if (changes(req, config, "binddn") || changes(req, config, "bindpass"))

@@ -341,6 +341,14 @@ def test_header_rules_are_kept_listed_and_deleted(ready):
     ready.client(token).read(RULES).refused(403)
 
 
+@pytest.mark.coffer_only
+@pytest.mark.parametrize("is_hashed", [True, False])
+def test_writing_back_a_header_rule_keeps_it(ready, is_hashed):
+    ready.root.write(f"{RULES}/X-Id", hmac=is_hashed).ok(204)
+    ready.root.write(f"{RULES}/x-ID", **ready.root.read(f"{RULES}/X-Id").ok(200).data).ok()
+    assert ready.root.read(RULES).ok(200).data["headers"] == {"x-id": {"hmac": is_hashed}}
+
+
 @pytest.mark.cve("N-090")
 def test_only_the_headers_of_the_rules_are_in_the_entries(ready):
     ready.enable_audit()

@@ -158,7 +158,7 @@ def domain(root, mount):
     domain = active_directory.DOMAIN
     made = ActiveDirectory({"ann": [f"{domain}-512", "S-1-5-32-544", "S-1-5-21-7-7-7-7"], "bob": []},
                            {f"{domain}-512": "Ops", "S-1-5-32-544": "Administrators", f"{domain}-513": "Others"})
-    root.write(f"{mount}/config", url=made.url, userdn=active_directory.BASE, userattr="sAMAccountName", groupdn="").ok(204)
+    root.write(f"{mount}/config", bindpass=PASSWORD, url=made.url, userdn=active_directory.BASE, userattr="sAMAccountName", groupdn="").ok(204)
     yield made
     made.close()
 
@@ -250,15 +250,15 @@ def test_starttls_holds_for_each_directory_however_they_are_set_apart(server, ro
     ca = server.authority.ca_file.read_text()
     for between in (", ", " ", ","):
         url = f"ldap://127.0.0.1:1{between}{directory.url}"
-        root.write(f"{mount}/config", url=url, starttls=True, certificate="").ok(204)
+        root.write(f"{mount}/config", bindpass=PASSWORD, url=url, starttls=True, certificate="").ok(204)
         assert "certificate" in str(login(server, mount, "ann").refused(502).errors).lower()
-        root.write(f"{mount}/config", url=url, starttls=True, certificate=ca).ok(204)
+        root.write(f"{mount}/config", bindpass=PASSWORD, url=url, starttls=True, certificate=ca).ok(204)
         login(server, mount, "ann").ok(200)
 
 
 @pytest.mark.parametrize("url", ["", " , ", "127.0.0.1", "ldapi://%2ftmp%2fx", "ldap://a, b", "http://a"])
 def test_only_urls_of_directories_are_taken(root, mount, url):
-    root.write(f"{mount}/config", url=url).refused(400, "url")
+    root.write(f"{mount}/config", bindpass=PASSWORD, url=url).refused(400, "url")
 
 
 def test_certificates_that_are_none_are_refused_before_somebody_logs_in(authority, root, mount):
@@ -290,7 +290,7 @@ def test_a_directory_that_demands_a_client_certificate_gets_the_configured_one(a
 
 def test_the_directory_s_certificate_may_be_of_any_of_several_authorities(server, root, mount, directory, tmp_path):
     several = Authority(tmp_path).ca_file.read_text() + server.authority.ca_file.read_text()
-    root.write(f"{mount}/config", url=directory.tls_url, certificate=several).ok(204)
+    root.write(f"{mount}/config", bindpass=PASSWORD, url=directory.tls_url, certificate=several).ok(204)
     login(server, mount, "ann").ok(200)
 
 
@@ -311,7 +311,7 @@ def test_no_older_version_of_tls_is_spoken_than_the_config_says(authority, serve
 @pytest.mark.parametrize("starttls", [False, True])
 def test_no_newer_version_of_tls_is_spoken_than_a_client_has_written(server, root, mount, directory, starttls):
     def version_after(**config):
-        root.write(f"{mount}/config", **config).ok(204)
+        root.write(f"{mount}/config", bindpass=PASSWORD, **config).ok(204)
         before = len(directory.tls_versions())
         login(server, mount, "ann").ok(200)
         return set(directory.tls_versions()[before:])
@@ -326,7 +326,7 @@ def test_no_newer_version_of_tls_is_spoken_than_a_client_has_written(server, roo
 def test_a_directory_that_needs_a_newer_version_of_tls_gets_no_password(authority, server, root, mount):
     directory = Slapd(authority, ["ann"], {}, only_tls="1.3")
     try:
-        root.write(f"{mount}/config", url=directory.tls_url, insecure_tls=True).ok(204)
+        root.write(f"{mount}/config", bindpass=PASSWORD, url=directory.tls_url, insecure_tls=True).ok(204)
         login(server, mount, "ann").ok(200)
         binds = directory.binds()
         root.write(f"{mount}/config", tls_max_version="tls12").ok(204)
@@ -339,7 +339,7 @@ def test_a_directory_that_needs_a_newer_version_of_tls_gets_no_password(authorit
 def test_a_directory_that_is_silent_is_given_up(server, root, mount):
     """A login that began earlier, with a longer timeout, still waits then."""
     with concurrent.futures.ThreadPoolExecutor() as pool, socket.create_server(("127.0.0.1", 0)) as silent:
-        root.write(f"{mount}/config", url=f"ldaps://127.0.0.1:{silent.getsockname()[1]}", connection_timeout=25).ok(204)
+        root.write(f"{mount}/config", bindpass=PASSWORD, url=f"ldaps://127.0.0.1:{silent.getsockname()[1]}", connection_timeout=25).ok(204)
         pool.submit(login, server, mount, "bob")
         with silent.accept()[0] as earlier:
             root.write(f"{mount}/config", connection_timeout=1).ok(204)
@@ -349,14 +349,14 @@ def test_a_directory_that_is_silent_is_given_up(server, root, mount):
 
 def test_a_time_of_0_is_no_limit(server, root, mount, directory):
     for url in (directory.url, directory.tls_url):
-        root.write(f"{mount}/config", url=url, insecure_tls=True, request_timeout=0, connection_timeout=0).ok(204)
+        root.write(f"{mount}/config", bindpass=PASSWORD, url=url, insecure_tls=True, request_timeout=0, connection_timeout=0).ok(204)
         login(server, mount, "ann").ok(200)
 
 
 def test_the_first_directory_that_answers_is_asked(server, root, mount, directory):
-    root.write(f"{mount}/config", url=f"ldap://127.0.0.1:1,{directory.url}").ok(204)
+    root.write(f"{mount}/config", bindpass=PASSWORD, url=f"ldap://127.0.0.1:1,{directory.url}").ok(204)
     login(server, mount, "ann").ok(200)
-    root.write(f"{mount}/config", url="ldap://127.0.0.1:1").ok(204)
+    root.write(f"{mount}/config", bindpass=PASSWORD, url="ldap://127.0.0.1:1").ok(204)
     login(server, mount, "ann").refused(502, "error connecting to host")
 
 
@@ -562,7 +562,7 @@ def test_a_login_by_mail_address_has_the_groups_of_the_account_name(server: Node
 
 def test_a_referral_for_a_group_of_another_domain_leaves_only_that_group_out(server: Node, root: Client, mount: str, domain: ActiveDirectory) -> None:
     with LdapRelay(domain.url) as relay:
-        root.write(f"{mount}/config", url=relay.url, use_token_groups=True, require_groups=True).ok(200, 204)
+        root.write(f"{mount}/config", bindpass=PASSWORD, url=relay.url, use_token_groups=True, require_groups=True).ok(200, 204)
         root.write(f"{mount}/groups/ops", policies="ops").ok(204)
         login(server, mount, "ann").ok(200)
         relay.recorder.spoiled[next(call for call in relay.recorder.calls if "S-1-5-21-7-7-7-7" in call)] = "referral"
@@ -588,3 +588,14 @@ def test_the_first_part_of_a_long_list_of_groups_is_not_taken_for_none(server: N
 def test_a_filter_that_names_no_user_is_stored_with_a_warning(root: Client, mount: str, name: str, everybody: str, somebody: str) -> None:
     assert f"{name} lacks" in root.write(f"{mount}/config", **{name: everybody}).ok(204).headers["X-Coffer-Warning"]
     assert "X-Coffer-Warning" not in root.write(f"{mount}/config", **{name: somebody}).ok(204).headers
+
+
+@pytest.mark.coffer_only
+def test_the_stored_bindpass_is_not_sent_to_a_new_server(root, mount: str) -> None:
+    one, two = "ldap://127.0.0.1:1", "ldap://127.0.0.1:2"
+    root.write(f"{mount}/config", url=f"{one},{two}", bindpass="the-bind-password").ok(204)
+    for url in f"{one}0", one[:-2], f"{one},ldap://127.0.0.1:3", f"{one} ldaps://127.0.0.1:2":
+        root.write(f"{mount}/config", url=url).refused(400, "'bindpass' must be given")
+    for url in f"{two}, {one.upper()}", one:
+        root.write(f"{mount}/config", url=url).ok(204)
+    root.write(f"{mount}/config", url=two, bindpass="the-bind-password").ok(204)
