@@ -140,6 +140,7 @@ static int read_url(const char *url, const struct sql_place *places, struct mysq
         buf_puts(&ret->host, "127.0.0.1");
     if (strpbrk(buf_str(&ret->host), ";=/") != NULL) /* libmariadb would take it for options, or a plugin to load */
         return err_set(err, ERR_INVALID, "the host in connection_url must be a name or an address");
+    ret->uses_tls = ret->allows_clear = ret->socket.len == 0; /* tls=preferred: statements have new passwords in them */
     size_t len = strcspn(slash + 1, "?");
     buf_put(&ret->name, slash + 1, len);
     return slash[1 + len] == '?' ? read_parameters(slash + 2 + len, ret, err) : OK;

@@ -42,10 +42,19 @@ def configure(root, unique):
     return write
 
 
+def clear_url(database):
+    return database.url if database.kind == "postgresql" else database.url + "?tls=false"
+
+
+def test_a_url_that_says_nothing_of_tls_uses_it_where_the_database_offers_it(configure, database):
+    require(database, "encrypted")
+    configure(database, username="encrypted").ok(204)
+
+
 def test_a_database_is_spoken_to_in_tls_if_the_authority_of_its_configuration_vouches_for_it(
         root, unique, configure, database, authority, tmp_path):
     require(database, "careful")
-    configure(database, username="careful", connection_url=database.url).refused(400)
+    configure(database, username="careful", connection_url=clear_url(database)).refused(400)
     configure(database, username="careful", tls_ca=authority.ca_file.read_text()).ok(204)
     root.write(f"{unique}/roles/app", db_name="db", creation_statements=database.creation).ok(204)
     root.read(f"{unique}/creds/app").ok(200)
