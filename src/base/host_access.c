@@ -12,12 +12,13 @@
 
 const char *const host_resource_names[HOST_RESOURCES] = {
     [HOST_AWS_IDENTITY] = "aws_identity", [HOST_POD_TOKEN] = "pod_token",     [HOST_FILES] = "files",
-    [HOST_SOCKETS] = "sockets",           [HOST_ENVIRONMENT] = "environment",
+    [HOST_SOCKETS] = "sockets",           [HOST_ENVIRONMENT] = "environment", [HOST_LOOPBACK] = "loopback",
 };
 
 bool host_lends(struct host_access host, enum host_resource resource)
 {
-    return host.is_unrestricted || json_list_has(json_object_get(host.rules, "lend"), host_resource_names[resource]);
+    return host.is_unrestricted || (resource == HOST_LOOPBACK && host.has_loopback) ||
+           json_list_has(json_object_get(host.rules, "lend"), host_resource_names[resource]);
 }
 
 int host_check_resource(struct host_access host, enum host_resource resource, const char *use, struct err *err)
@@ -83,16 +84,17 @@ static const char *destination_of(const char *ip)
     return cidr_has("0.0.0.0", ip) ? "127.0.0.1" : cidr_has("::", ip) ? "::1" : ip;
 }
 
-static int check_canonical(const json_t *rules, const char *ip, struct err *err)
+static int check_canonical(struct host_access host, const char *ip, struct err *err)
 {
-    const json_t *allowed = json_object_get(rules, "allowed_addresses");
+    const json_t *allowed = json_object_get(host.rules, "allowed_addresses");
     if (is_metadata(ip))
         return err_set(err, ERR_INVALID, "only the root namespace may connect to link-local and metadata addresses");
-    if (is_listed(json_object_get(rules, "denied_addresses"), ip))
+    if (is_listed(json_object_get(host.rules, "denied_addresses"), ip))
         return err_set(err, ERR_INVALID, "this namespace may not connect to %s: see denied_addresses " IN_BLOCK, ip);
     if (allowed != NULL && !is_listed(allowed, ip))
         return err_set(err, ERR_INVALID, "this namespace may not connect to %s: see allowed_addresses " IN_BLOCK, ip);
-    return OK;
+    bool is_loopback = cidr_has("127.0.0.0/8", ip) || cidr_has("::1", ip);
+    return is_loopback ? host_check_resource(host, HOST_LOOPBACK, "a connection to the server's loopback", err) : OK;
 }
 
 int host_check_address(struct host_access host, const struct sockaddr *address, struct err *err)
@@ -106,7 +108,7 @@ int host_check_address(struct host_access host, const struct sockaddr *address, 
         inet_ntop(AF_INET6, &((const struct sockaddr_in6 *)address)->sin6_addr, ip, sizeof ip);
     else
         return host_check_resource(host, HOST_SOCKETS, "a local socket", err);
-    return check_canonical(host.rules, destination_of(ip), err);
+    return check_canonical(host, destination_of(ip), err);
 }
 
 int host_check_ip(struct host_access host, const char *ip, struct err *err)

@@ -19,13 +19,22 @@ struct sockaddr;
 /* Passed by value. A zeroed struct grants nothing, so code that forgets to set it fails closed. */
 struct host_access {
     bool is_unrestricted;
+    bool has_loopback;   /* it is lent whatever the rules say: by -dev, or to revoke a lease that was issued with it */
     const json_t *rules; /* the settings of the block, or NULL; they live as long as the server */
 };
 
 /* For the server's own calls, and those of the root namespace. */
 #define HOST_UNRESTRICTED ((struct host_access){.is_unrestricted = true})
 
-enum host_resource { HOST_AWS_IDENTITY, HOST_POD_TOKEN, HOST_FILES, HOST_SOCKETS, HOST_ENVIRONMENT, HOST_RESOURCES };
+enum host_resource {
+    HOST_AWS_IDENTITY,
+    HOST_POD_TOKEN,
+    HOST_FILES,
+    HOST_SOCKETS,
+    HOST_ENVIRONMENT,
+    HOST_LOOPBACK,
+    HOST_RESOURCES
+};
 
 /* The names of the resources in the setting `lend`. */
 extern const char *const host_resource_names[HOST_RESOURCES];

@@ -18,8 +18,8 @@ static int check_resource(const char *text, struct err *err)
     for (size_t i = 0; i < HOST_RESOURCES; i++)
         if (strcmp(text, host_resource_names[i]) == 0)
             return OK;
-    return err_set(err, ERR_INVALID, "\"%.64s\" is none of aws_identity, pod_token, files, sockets and environment",
-                   text);
+    return err_set(err, ERR_INVALID,
+                   "\"%.64s\" is none of aws_identity, pod_token, files, sockets, environment and loopback", text);
 }
 
 static int check_endpoint(const char *text, struct err *err)
@@ -37,12 +37,12 @@ static int check_network(const char *text, struct err *err)
 const struct config_key config_namespace_keys[] = {
     {"lend", KEY_TEXTS, 0, check_resource, "nothing",
      "What its mounts [may use of the server](options.md#what-a-namespace-can-be-lent): `aws_identity`, `pod_token`, "
-     "`files`, `sockets`, `environment`."},
+     "`files`, `sockets`, `environment`, `loopback`."},
     {"trusted_endpoints", KEY_TEXTS, 0, check_endpoint, "none",
      "URLs to which a lent identity may be sent, besides AWS's own endpoints and the API of the pod's cluster."},
     {"allowed_addresses", KEY_TEXTS, 0, check_network, "all",
      "The only addresses and networks that its mounts may connect to. Link-local and metadata addresses are always "
-     "refused."},
+     "refused, and so is loopback unless it is lent."},
     {"denied_addresses", KEY_TEXTS, 0, check_network, "none",
      "Addresses and networks that its mounts may not connect to, even if they are among `allowed_addresses`."},
     {"allowed_secrets_engines", KEY_TEXTS, 0, NULL, "all", "The types of secrets engines that may be enabled in it."},

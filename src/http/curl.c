@@ -11,13 +11,25 @@
 /* Of the last address that this thread's call tried; its code is OK if that was allowed. */
 static _Thread_local struct err refusal;
 
-static curl_socket_t open_socket(void *rules, curlsocktype purpose, struct curl_sockaddr *address)
+static curl_socket_t open_socket_for(struct host_access host, struct curl_sockaddr *address)
 {
-    (void)purpose;
-    refusal.code = host_check_address((struct host_access){.rules = rules}, &address->addr, &refusal);
+    refusal.code = host_check_address(host, &address->addr, &refusal);
     if (refusal.code != OK)
         return CURL_SOCKET_BAD;
     return socket(address->family, address->socktype | SOCK_CLOEXEC, address->protocol);
+}
+
+/* libcurl passes only one pointer to its callback, so has_loopback chooses between these two. */
+static curl_socket_t open_socket(void *rules, curlsocktype purpose, struct curl_sockaddr *address)
+{
+    (void)purpose;
+    return open_socket_for((struct host_access){.rules = rules}, address);
+}
+
+static curl_socket_t open_socket_with_loopback(void *rules, curlsocktype purpose, struct curl_sockaddr *address)
+{
+    (void)purpose;
+    return open_socket_for((struct host_access){.has_loopback = true, .rules = rules}, address);
 }
 
 static void restrict_addresses(CURL *handle, struct host_access host)
@@ -25,7 +37,7 @@ static void restrict_addresses(CURL *handle, struct host_access host)
     refusal.code = OK;
     if (host.is_unrestricted)
         return;
-    curl_easy_setopt(handle, CURLOPT_OPENSOCKETFUNCTION, open_socket);
+    curl_easy_setopt(handle, CURLOPT_OPENSOCKETFUNCTION, host.has_loopback ? open_socket_with_loopback : open_socket);
     curl_easy_setopt(handle, CURLOPT_OPENSOCKETDATA, host.rules);
 }
 

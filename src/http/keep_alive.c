@@ -168,7 +168,7 @@ static int count_request(void *arg, char *remote_ip, char *local_ip, int remote_
 void keep_alive_attach(CURL *handle, struct host_access host, const char *url, const char *const *settings)
 {
     struct buf key = BUF_INIT;
-    buf_printf(&key, "%d %p ", host.is_unrestricted, (const void *)host.rules);
+    buf_printf(&key, "%d %d %p ", host.is_unrestricted, host_lends(host, HOST_LOOPBACK), (const void *)host.rules);
     put_key(&key, url, settings);
     pthread_mutex_lock(&pool.mutex);
     struct cache *cache = take_cache(&key);

@@ -232,12 +232,17 @@ disable_mlock = true
 
 class Coffer(Node):
     kind = "coffer"
+    lends_loopback = True  # to all namespaces, since the tests' services listen there
 
     @staticmethod
     def default_binary():
         return settings.coffer_bin()
 
-    def config(self):
+    def config(self) -> str:
+        is_lent = self.lends_loopback and "released" not in str(self.binary)  # earlier releases refuse the word
+        return ('namespace "*" { lend = ["loopback"] }' if is_lent else "") + self._timed_config()
+
+    def _timed_config(self):
         if self.is_steady and not any(key in self.storage_extra for key in ("election_ms", "performance_multiplier")):
             # A busy machine must not cause an election in a test that is about something else.
             return super().config().replace(" node_id =", " election_ms = 1500\n  node_id =")

@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "base/json_text.h"
 #include "cli/upgrade/policy.h"
 
 static bool is_set(const json_t *object, const char *name)
@@ -43,6 +44,39 @@ static bool has_two_session_names(const struct upgrade_record *role)
     return !is_set(config, "session_name_type") && strstr(template, ".Type") != NULL &&
            strcmp(template, default_template) != 0;
 }
+
+static bool lacks_mysql_tls(const struct upgrade_record *connection)
+{
+    const json_t *details = json_map_at(connection->data, "connection_details");
+    const char *url = json_str(details, "connection_url", "");
+    return strstr(json_str(connection->data, "plugin_name", ""), "mysql") != NULL && strstr(url, "tls=") == NULL &&
+           strstr(url, "unix(") == NULL && !is_set(details, "tls_ca");
+}
+
+/* ---- Namespaces ---- */
+
+static bool is_below_root(const struct upgrade_record *record)
+{
+    return !is_in_root(record);
+}
+
+/* Looks for loopback where a URL or a connection string has its host. MySQL's "@/" has none, which means loopback. */
+static bool names_loopback(const struct upgrade_record *config)
+{
+    static const char *const marks[] = {"/127.",     "@127.", "(127.", "=127.", ",127.",
+                                        "localhost", "[::1]", "=::1",  "@/"};
+    char *text = json_format(config->data);
+    bool is_named = false;
+    for (size_t i = 0; i < sizeof marks / sizeof marks[0]; i++)
+        is_named |= strcasestr(text, marks[i]) != NULL;
+    json_text_free(text);
+    return is_named;
+}
+
+#define LOOPBACK_RULE                                                                                                  \
+    .change = "Mounts in a namespace no longer connect to the server's loopback, except to revoke existing leases.",   \
+    .advice = "Add `loopback` to `lend` in the namespace's block, as you upgrade each node. 2.6.0 refuses that word.", \
+    .affects_mount = is_below_root, .affects = names_loopback
 
 /* ---- Servers ---- */
 
@@ -85,6 +119,20 @@ const struct upgrade_rule upgrade_rules[] = {
      .mount = "aws",
      .path = "roles/",
      .affects = has_two_session_names},
+    {.id = "mysql-tls",
+     .change = "These connections use TLS if their server offers it.",
+     .advice = "If a server's TLS does not work with today's clients, add `tls=false` to `connection_url`.",
+     .mount = "database",
+     .path = "config/",
+     .affects = lacks_mysql_tls},
+
+    /* ---- Namespaces ---- */
+    {.id = "loopback-database", LOOPBACK_RULE, .mount = "database", .path = "config/"},
+    {.id = "loopback-aws", LOOPBACK_RULE, .mount = "aws", .path = "config/root"},
+    {.id = "loopback-login",
+     LOOPBACK_RULE,
+     .mount = "auth/jwt auth/oidc auth/ldap auth/kubernetes auth/github",
+     .path = "config"},
 
     /* ---- Servers ---- */
     {.id = "awskms-fallback",

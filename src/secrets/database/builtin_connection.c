@@ -188,6 +188,8 @@ int builtin_open(struct database *database, struct err *err)
 {
     unsigned char settings[TARGET_SETTINGS_SIZE];
     database_digest(database->config, settings);
+    /* A connection to loopback that a revocation may open must not serve a request that may not. */
+    settings[0] ^= host_lends(namespace_host_access(database->req), HOST_LOOPBACK);
     int rc = choose_driver(database, err);
     if (rc == OK && !reuse_connection(database, settings))
         rc = connect_anew(database, settings, err);

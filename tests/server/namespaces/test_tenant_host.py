@@ -27,12 +27,13 @@ REVIEWS = "/apis/authentication.k8s.io/v1/tokenreviews"
 RULES = """
 namespace "*" { max_namespaces = 3 }
 namespace "lent" {
-  lend              = ["aws_identity", "pod_token", "files", "sockets", "environment"]
+  lend              = ["aws_identity", "pod_token", "files", "sockets", "environment", "loopback"]
   trusted_endpoints = ["TRUSTED"]
 }
-namespace "lent/plain" { lend = [] }
+namespace "lent/plain" { lend = ["loopback"] }
 namespace "lent/child" { allowed_auth_methods = [] }
 namespace "closed" { denied_addresses = ["127.0.0.0/8", "::1"] }
+namespace "unlent" { lend = [] }
 namespace "narrow" {
   allowed_secrets_engines = ["kv"]
   allowed_auth_methods    = ["approle"]
@@ -276,6 +277,19 @@ def test_no_mount_connects_to_a_denied_address(closed: Client, tenant: Client, u
         assert "denied_addresses" in answer.errors[0]
     CALLERS[caller](tenant, unique, recorder.url)
     assert recorder.connections > 0
+
+
+@pytest.fixture(scope="module")
+def unlent(server: Node) -> Client:
+    return administrator(server.root, "unlent")
+
+
+@pytest.mark.parametrize("caller", CALLERS)
+def test_no_mount_connects_to_loopback_unless_it_is_lent(unlent: Client, unique: str, recorder: Recorder, caller: str) -> None:
+    for n, host in enumerate(["127.0.0.1", "localhost"]):
+        answer = CALLERS[caller](unlent, f"{unique}-{n}", f"http://{host}:{recorder.port}")
+        assert answer.status in (400, 502) and recorder.connections == 0, answer
+        assert 'lend = ["loopback"]' in answer.errors[0]
 
 
 # ---- Types of mounts, and numbers of namespaces ----

@@ -29,7 +29,7 @@ def realm(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Realm]:
 
 @pytest.fixture(scope="module")
 def server(shared_nodes: Any, realm: Realm) -> Node:
-    made = shared_nodes.node(config_extra='namespace "lent" { lend = ["environment"] }', env=realm.env)
+    made = shared_nodes.node(config_extra='namespace "lent" { lend = ["environment", "loopback"] }', env=realm.env)
     made.start()
     return made.ready()
 

@@ -205,3 +205,19 @@ def test_only_schedules_in_s3_without_an_endpoint_are_named(nodes: Any, tmp_path
         old.root.write(f"sys/storage/raft/snapshot-auto/config/{name}", interval="24h", **schedule).ok()
     code, report = check(old)
     assert (code, findings(report)) == (0, {("snapshot-s3-endpoint", "sys/storage/raft/snapshot-auto/config/aws")})
+
+
+def test_loopback_is_named_only_in_namespaces_and_mysql_only_without_tls(old: Node) -> None:
+    old.root.write("sys/namespaces/team").ok()
+    urls = {"local": "u:p@tcp(LocalHost:1)/?tls=true", "hostless": "u:p@/", "far": "u:p@tcp(10.127.0.1:1)/", "far-tls": "u:p@tcp(db:1)/?tls=true"}
+    for client in old.root, old.root.within("team"):
+        client.write("sys/mounts/db", type="database").ok()
+        for name, url in urls.items():
+            client.write(f"db/config/{name}", plugin_name="mysql-database-plugin", connection_url=url, verify_connection=False).ok()
+        for name, url in {"local": "ldap://[::1]", "far": "ldap://directory"}.items():
+            client.write(f"sys/auth/{name}", type="ldap").ok()
+            client.write(f"auth/{name}/config", url=url, token_bound_cidrs="127.0.0.1").ok()
+    report = check(old)[1]
+    assert named_by(report, "loopback-database") == {"team/db/config/local", "team/db/config/hostless"}
+    assert named_by(report, "loopback-login") == {"team/auth/local/config"}
+    assert named_by(report, "mysql-tls") == {f"{at}db/config/{name}" for at in ("", "team/") for name in ("hostless", "far")}

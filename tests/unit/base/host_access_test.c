@@ -50,7 +50,7 @@ static void test_the_address_in_a_url_is_judged_as_libcurl_reads_it(void **state
 static void test_other_addresses_are_open_until_a_list_says_otherwise(void **state)
 {
     (void)state;
-    assert_int_equal(check_ip("{}", "127.0.0.1"), OK);
+    assert_int_equal(check_ip("{}", "10.0.0.1"), OK);
     assert_int_equal(check_ip("{\"denied_addresses\": []}", "10.0.0.1"), OK);
     assert_int_equal(check_ip("{\"allowed_addresses\": []}", "10.0.0.1"), ERR_INVALID);
     const char *both = "{\"allowed_addresses\": [\"10.0.0.0/8\"], \"denied_addresses\": [\"10.1.0.0/16\"]}";
@@ -59,11 +59,21 @@ static void test_other_addresses_are_open_until_a_list_says_otherwise(void **sta
     assert_int_equal(check_ip(both, "192.0.2.1"), ERR_INVALID);
 }
 
-static void test_loopback_has_no_other_name_that_is_open(void **state)
+static void test_loopback_is_closed_by_all_its_names_unless_it_is_lent_and_not_denied(void **state)
 {
-    static const char *const all[] = {"127.1", "0.0.0.0", "0", "::", "::ffff:127.0.0.1", "::ffff:0.0.0.0", "localhost"};
+    static const char *const all[] = {"127.1", "127.9.9.9", "0.0.0.0",          "0",
+                                      "::",    "::1",       "::ffff:127.0.0.1", "::ffff:0.0.0.0"};
     (void)state;
-    EACH(all) assert_int_equal(check_ip("{\"denied_addresses\": [\"127.0.0.0/8\", \"::1\"]}", all[i]), ERR_INVALID);
+    EACH(all)
+    {
+        assert_int_equal(check_ip("{}", all[i]), ERR_INVALID);
+        assert_int_equal(check_ip("{\"allowed_addresses\": [\"0.0.0.0/0\", \"::/0\"]}", all[i]), ERR_INVALID);
+        assert_int_equal(check_ip("{\"lend\": [\"loopback\"]}", all[i]), OK);
+        assert_int_equal(
+            check_ip("{\"lend\": [\"loopback\"], \"denied_addresses\": [\"127.0.0.0/8\", \"::1\"]}", all[i]),
+            ERR_INVALID);
+    }
+    assert_int_equal(check_ip("{\"lend\": [\"loopback\"]}", "localhost"), ERR_INVALID);
 }
 
 static void test_nothing_is_lent_to_who_was_given_no_rules(void **state)
@@ -79,7 +89,7 @@ int main(void)
         cmocka_unit_test(test_no_setting_opens_a_metadata_address_in_any_spelling),
         cmocka_unit_test(test_the_address_in_a_url_is_judged_as_libcurl_reads_it),
         cmocka_unit_test(test_other_addresses_are_open_until_a_list_says_otherwise),
-        cmocka_unit_test(test_loopback_has_no_other_name_that_is_open),
+        cmocka_unit_test(test_loopback_is_closed_by_all_its_names_unless_it_is_lent_and_not_denied),
         cmocka_unit_test(test_nothing_is_lent_to_who_was_given_no_rules),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

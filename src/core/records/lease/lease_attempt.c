@@ -15,6 +15,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "base/json.h"
 #include "base/log.h"
 #include "core/records/lease/lease_grace.h"
 #include "core/records/lease/lease_lock.h"
@@ -84,6 +85,7 @@ static void copy_lease(struct request *req, struct attempt *attempt, const struc
 {
     snprintf(attempt->path, sizeof attempt->path, "%s", request_whole_path(req, lease_creation_path(req, lease)));
     attempt->is_timer = lease->is_timer;
+    attempt->has_loopback = !lease->is_timer && !json_flag(lease->record, "no_loopback", false);
     snprintf(attempt->mount_uuid, sizeof attempt->mount_uuid, "%s", lease->mount_uuid);
     json_decref(attempt->data);
     attempt->data = json_incref(lease->data);
@@ -144,6 +146,7 @@ static int run_engine_step(struct request *req, void *arg)
     const struct engine_step *step = arg;
     struct attempt *attempt = step->attempt;
     req->warning_sink = &attempt->warnings;
+    req->has_loopback = attempt->has_loopback;
     if (attempt->is_forced)
         req->time_limit_ms = FORCED_MS_MAX;
     int rc = request_still_leading(req);

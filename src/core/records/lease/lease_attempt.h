@@ -26,6 +26,7 @@ struct attempt {
     char mount_uuid[64];
     char path[256]; /* for the log: the namespace and path of the request that created it, cut short if need be */
     bool is_timer;
+    bool has_loopback; /* it may have been issued at a service on loopback, which its revocation must then reach */
     json_t *data;
     int64_t expires_s, due_s, calls;
 

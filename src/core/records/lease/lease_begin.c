@@ -118,6 +118,8 @@ static json_t *record_new(struct request *req, const struct lease_terms *terms, 
         json_object_set_new(record, "outlives_token", json_true());
     if (terms->is_own)
         json_object_set_new(record, "own", json_true());
+    if (!host_lends(namespace_host_access(req), HOST_LOOPBACK))
+        json_object_set_new(record, "no_loopback", json_true());
     return record;
 }
 

@@ -25,7 +25,10 @@ static const json_t *rules_of(const struct request *req)
 
 struct host_access namespace_host_access(const struct request *req)
 {
-    return namespace_is_top(req->namespace) ? HOST_UNRESTRICTED : (struct host_access){.rules = rules_of(req)};
+    if (namespace_is_top(req->namespace))
+        return HOST_UNRESTRICTED;
+    return (struct host_access){.has_loopback = req->has_loopback || core_options(req->core)->dev_mode,
+                                .rules = rules_of(req)};
 }
 
 int namespace_check_mount_type(struct request *req, bool is_auth, const char *type)
