@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/json_text.h"
+#include "cli/upgrade/engine_limits.h"
 #include "cli/upgrade/policy.h"
 
 static bool is_set(const json_t *object, const char *name)
@@ -119,6 +120,49 @@ const struct upgrade_rule upgrade_rules[] = {
      .mount = "aws",
      .path = "roles/",
      .affects = has_two_session_names},
+    {.id = "aws-mount-ttl",
+     .change = "Sessions of these roles end within the mount's maximum TTL, which is shorter than `max_sts_ttl`.",
+     .advice = "If clients need longer sessions, raise the mount's `-max-lease-ttl`.",
+     .mount = "aws",
+     .path = "roles/",
+     .affects = upgrade_aws_exceeds_mount},
+    {.id = "ssh-options",
+     .change = "Requests to these roles no longer replace `default_critical_options`, or extensions that have a value.",
+     .advice = "If clients send other values, name those in `allowed_critical_options` or `allowed_extensions`. If "
+               "they must do without one, give them another role.",
+     .mount = "ssh",
+     .path = "roles/",
+     .affects = upgrade_ssh_imposes_options},
+    {.id = "ssh-default-ttl",
+     .needs_action = true,
+     .change =
+         "User certificates and one-time passwords of these roles last 1 hour, instead of the server's default TTL.",
+     .advice = "Choose their lifetime: set the role's `ttl` or, for passwords, the mount's `-default-lease-ttl`.",
+     .mount = "ssh",
+     .path = "roles/",
+     .affects = upgrade_ssh_has_shorter_default},
+    {.id = "ssh-max-ttl",
+     .change = "User certificates of these roles end within the mount's maximum TTL. Without a lease and a `max_ttl`, "
+               "requests for more than 24 hours or the role's `ttl` get 400.",
+     .advice =
+         "If clients need longer, set the role's `max_ttl`, and a `-max-lease-ttl` of the mount that is no shorter.",
+     .mount = "ssh",
+     .path = "roles/",
+     .affects = upgrade_ssh_has_shorter_maximum},
+    {.id = "pki-not-after",
+     .change = "These roles cut a requested `not_after` to their `max_ttl` or else the mount's, and refuse the year "
+               "9999. So does `sign-verbatim` without a role.",
+     .advice = "If clients need later dates, set the role's `not_after_bound` to the latest one now, or write "
+               "`not_after_bound=permit` after the upgrade.",
+     .mount = "pki",
+     .path = "roles/",
+     .affects = upgrade_pki_permits_any_date},
+    {.id = "acme-mount-ttl",
+     .change = "ACME certificates of these roles and default directories end within the mount's maximum TTL.",
+     .advice = "If they must last longer, set a role's `max_ttl`, or raise the mount's `-max-lease-ttl`.",
+     .mount = "pki",
+     .path = "roles/ config/acme",
+     .affects = upgrade_acme_exceeds_mount},
     {.id = "mysql-tls",
      .change = "These connections use TLS if their server offers it.",
      .advice = "If a server's TLS does not work with today's clients, add `tls=false` to `connection_url`.",
