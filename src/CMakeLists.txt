@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-add_executable(coffer main.c server/server.c server/server_options.c server/server_dev.c server/server_dev_tls.c server/server_notify.c server/server_watch.c
+add_executable(coffer main.c cli_hooks.c server/server.c server/server_options.c server/server_dev.c server/server_dev_tls.c server/server_notify.c server/server_watch.c
     server/access_hint.c server/listeners_file.c server/server_dev_plugins.c server/registration.c server/self_init.c server/self_init_value.c
     diagnose/check_audit.c diagnose/check_node.c diagnose/diagnose.c diagnose/diagnose_cluster.c diagnose/diagnose_plugin.c
     diagnose/diagnose_listener.c diagnose/diagnose_report.c diagnose/diagnose_seal.c diagnose/diagnose_storage.c diagnose/diagnose_system.c diagnose/policy_fmt.c diagnose/repair_log.c diagnose/salvage.c

@@ -11,6 +11,7 @@
 #include "base/json.h"
 #include "builtin.h"
 #include "cli/cli.h"
+#include "cli_hooks.h"
 #include "diagnose/diagnose.h"
 #include "diagnose/policy_fmt.h"
 #include "plugin/sandbox/sandbox.h"
@@ -60,5 +61,6 @@ int main(int argc, char **argv)
         return check_node_main(argv[2], argv[3], argv + 4, builtin_audit_devices);
     if (argc >= 5 && strcmp(argv[1], "-check-certificate") == 0)
         return check_certificate_main(argv[2], argv[3], argv + 4);
+    cli_hooks = &builtin_cli_hooks;
     return cli_main(argc, argv, foreign);
 }

@@ -382,6 +382,8 @@ static void move_help(int argc, char **argv)
     argv[argc - 1] = help;
 }
 
+const struct cli_hooks *cli_hooks;
+
 int cli_main(int argc, char **argv, const struct cli_foreign *foreign)
 {
     static const char *const version_words[] = {"version", "-v", "-version", "--version", NULL};

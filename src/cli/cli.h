@@ -5,6 +5,9 @@
 #ifndef COFFER_CLI_CLI_H
 #define COFFER_CLI_CLI_H
 
+#include <jansson.h>
+#include <stdbool.h>
+
 /* A command that lives elsewhere, because it is no client: the server. */
 struct cli_foreign {
     const char *name;                  /* its one or two words on the command line; NULL ends a list */
@@ -12,6 +15,17 @@ struct cli_foreign {
     int (*run)(int argc, char **argv); /* argv[0] is the name; returns the exit code */
     const char *usage;                 /* its whole help: options begin a line, after two blanks */
 };
+
+/* What only the server's code knows. Both functions return a new array of strings. */
+struct cli_hooks {
+    /* The paths whose job a request does too. They are below the mount, with a wildcard for each name that it lacks. */
+    json_t *(*first_paths)(const char *mount_type, const char *mount, const char *path, const char *operation);
+    /* A policy's rules that are carried over to other paths or spellings. `mounts` maps paths to types. */
+    json_t *(*carried_rules)(const char *policy, json_t *mounts, bool is_beside_wide);
+};
+
+/* Set before cli_main(). */
+extern const struct cli_hooks *cli_hooks;
 
 /*
  * Runs the command line and returns the exit code: 0, 1 for a local mistake, 2 for an error of the

@@ -20,5 +20,7 @@ int hcl_check_unique_keys(const char *json, size_t len, struct err *err) MUST_CH
 struct hcl;
 int hcl_parse_repeated(const char *text, size_t len, const char *const *repeatable, struct hcl **ret_hcl,
                        struct err *err) MUST_CHECK;
+/* For a JSON policy that hcl_parse() accepts: keeps all blocks and lists of a repeated key, instead of the last. */
+int hcl_parse_joined(const char *json, size_t len, struct hcl **ret_hcl, struct err *err) MUST_CHECK;
 
 #endif

@@ -39,8 +39,7 @@ static bool is_block(const json_t *value)
 {
     const json_t *element;
     size_t i;
-    json_array_foreach(value, i, element)
-    {
+    json_array_foreach(value, i, element) {
         if (!json_is_object(element))
             return false;
     }
@@ -51,8 +50,7 @@ static bool holds_only_blocks(const json_t *object)
 {
     const char *name;
     json_t *value;
-    json_object_foreach((json_t *)object, name, value)
-    {
+    json_object_foreach((json_t *)object, name, value) {
         if (!is_block(value))
             return false;
     }
@@ -169,7 +167,7 @@ int hcl_read_json(struct hcl *hcl, const char *text, size_t len, struct err *err
 struct merger {
     struct json_walk walk;
     const char *text;
-    const char *const *repeatable;
+    const char *const *repeatable; /* NULL: see hcl_parse_joined() */
     struct err *err;
     int rc;
 };
@@ -193,6 +191,20 @@ static void refuse_repeated(struct merger *merger, struct json_span name)
                              name.len < 64 ? (int)name.len : 64, name.text);
 }
 
+/* Blocks add up, and so do lists. Of other values the last counts, except that nothing replaces a "deny". */
+static void join_member(json_t *object, const char *key, json_t *value)
+{
+    json_t *earlier = json_object_get(object, key);
+    if (json_is_object(earlier) && json_is_array(value))
+        json_object_set_new(object, key, earlier = json_pack("[O]", earlier));
+    if (is_block(earlier) && json_is_object(value))
+        hcl_merge_block(object, key, json_incref(value));
+    else if (json_is_array(earlier))
+        json_array_extend(earlier, value);
+    else if (!json_is_object(earlier) && strcmp(json_str(object, key, ""), "deny") != 0)
+        json_object_set(object, key, value);
+}
+
 static void merge_member(struct merger *merger, json_t *object, struct json_span name)
 {
     json_t *decoded = json_read(name.text - 1, name.len + 2), *value = merge_value(merger), *element;
@@ -201,6 +213,8 @@ static void merge_member(struct merger *merger, json_t *object, struct json_span
     size_t i;
     if (earlier == NULL)
         json_object_set(object, key, value);
+    else if (merger->repeatable == NULL)
+        join_member(object, key, value);
     else if (!str_is_one_of(key, merger->repeatable) || !is_block(earlier) || !is_block(value))
         refuse_repeated(merger, name);
     else if (json_is_object(value))
@@ -276,6 +290,12 @@ int hcl_parse_repeated(const char *text, size_t len, const char *const *repeatab
     *ret_hcl = NULL;
     size_t mark = utf8_mark_size(text, len);
     return parse_merged(text + mark, len - mark, repeatable, ret_hcl, err);
+}
+
+int hcl_parse_joined(const char *json, size_t len, struct hcl **ret_hcl, struct err *err)
+{
+    size_t mark = utf8_mark_size(json, len);
+    return parse_merged(json + mark, len - mark, NULL, ret_hcl, err);
 }
 
 /* ---- To JSON ---- */

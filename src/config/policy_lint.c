@@ -11,6 +11,7 @@
 struct rule {
     const char *path;  /* without a leading slash, which the server ignores */
     bool only_lists;   /* the rule grants only list and scan */
+    bool is_guard;     /* it denies, or has a control group: the server reads it as it was meant */
     const char *mount; /* NULL if the path is in no known mount */
     bool is_kv2;
 };
@@ -29,7 +30,9 @@ static const char *check_wildcard(struct arena *arena, const struct rule *rule)
 {
     const char *star = strchr(rule->path, '*');
     (void)arena;
-    return star != NULL && star[1] != '\0' ? "* is a wildcard only at the end. Use + for one whole segment" : NULL;
+    return star != NULL && star[1] != '\0' && !rule->is_guard
+               ? "* is a wildcard only at the end. Use + for one whole segment"
+               : NULL;
 }
 
 static const char *check_empty_segment(struct arena *arena, const struct rule *rule)
@@ -63,7 +66,7 @@ static const char *check_kv2_route(struct arena *arena, const struct rule *rule)
     if (rule->only_lists && strncmp(below, "data/", 5) == 0)
         return arena_printf(arena, "%s is a kv engine of version 2, which lists at \"%smetadata/%s\"", mount, mount,
                             below + 5);
-    if (fits_kv2_route(below))
+    if (rule->is_guard || fits_kv2_route(below))
         return NULL;
     return arena_printf(
         arena, "%s is a kv engine of version 2. Use \"%sdata/%s\" to read and write, and \"%smetadata/%s\" to list",
@@ -81,6 +84,16 @@ static bool only_lists(const struct hcl_item *item)
     return n > 0 && n == json_array_size(capabilities);
 }
 
+static bool is_guard(const struct hcl_item *item)
+{
+    json_t *block = item->body != NULL ? hcl_item_json(item) : NULL;
+    const json_t *rule = json_map_at(block, item->labels[0]);
+    bool guards = json_list_has(json_list_at(rule, "capabilities"), "deny") ||
+                  strcmp(json_str(rule, "policy", ""), "deny") == 0 || json_object_get(rule, "control_group") != NULL;
+    json_decref(block);
+    return guards;
+}
+
 static struct rule rule_of(const char *pattern, bool is_list, json_t *mounts)
 {
     struct rule rule = {.path = pattern + (pattern[0] == '/'), .only_lists = is_list};
@@ -96,20 +109,26 @@ static struct rule rule_of(const char *pattern, bool is_list, json_t *mounts)
     return rule;
 }
 
-const char *policy_lint_path(struct arena *arena, const char *path, bool is_list, json_t *mounts)
+static const char *find_mistake(struct arena *arena, struct rule rule)
 {
-    struct rule rule = rule_of(path, is_list, mounts);
     const char *why = NULL;
     for (size_t i = 0; why == NULL && i < sizeof checks / sizeof *checks; i++)
         why = checks[i](arena, &rule);
     return why;
 }
 
+const char *policy_lint_path(struct arena *arena, const char *path, bool is_list, json_t *mounts)
+{
+    return find_mistake(arena, rule_of(path, is_list, mounts));
+}
+
 static void check_rule(const struct hcl_item *item, json_t *mounts, json_t *warnings)
 {
     struct arena arena;
     arena_init(&arena);
-    const char *why = policy_lint_path(&arena, item->labels[0], only_lists(item), mounts);
+    struct rule rule = rule_of(item->labels[0], only_lists(item), mounts);
+    rule.is_guard = is_guard(item);
+    const char *why = find_mistake(&arena, rule);
     if (why != NULL)
         json_array_append_new(warnings, json_sprintf("The rule for \"%s\" has no effect: %s.", item->labels[0], why));
     arena_close(&arena);
@@ -119,7 +138,7 @@ static void check_json_keys(const char *text, json_t *warnings)
 {
     struct err err = {0};
     if (hcl_check_unique_keys(text, strlen(text), &err) != OK)
-        json_array_append_new(warnings, json_sprintf("In %s. Only its last value counts here, whereas OpenBao would "
+        json_array_append_new(warnings, json_sprintf("In %s. Only its last value grants here, whereas OpenBao would "
                                                      "merge them. Write the key once.",
                                                      err_text(&err)));
 }

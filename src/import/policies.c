@@ -25,7 +25,7 @@ static void lose_policy(struct import *import, const char *name)
     req->err = (struct err){0};
 }
 
-/* The old server merges the values of a repeated JSON key. Here only the last counts, so a deny could be lost. */
+/* The old server merges the values of a repeated JSON key. Here a narrower rule or a limit could be lost. */
 static void check_duplicate_keys(struct import *import, const char *name, const char *text)
 {
     struct arena *arena = &import_request(import)->arena;
@@ -34,7 +34,8 @@ static void check_duplicate_keys(struct import *import, const char *name, const 
         return;
     import_lose_restriction(
         import, arena_join(arena, "sys/policies/acl/", name, "#duplicate", NULL),
-        arena_join(arena, "Only the last value of a repeated key counts here: ", err_text(&err), NULL),
+        arena_join(arena, "Apart from denials and control groups, only the last value of a repeated key counts here: ",
+                   err_text(&err), NULL),
         "The policy itself is imported. Write each key once, with all of its values.");
 }
 

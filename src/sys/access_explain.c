@@ -114,7 +114,7 @@ static int explain_request(struct request *req, const struct token *token, const
 
 static bool has_rule_for_route(struct request *req, const struct acl *acl)
 {
-    return (acl_capabilities_if_approved(acl, request_whole_path(req, req->path), false) & CAP_UPDATE) != 0;
+    return (acl_capabilities_if_approved(req, acl, request_whole_path(req, req->path), false) & CAP_UPDATE) != 0;
 }
 
 /*

@@ -216,6 +216,7 @@ int sys_policies_who_can(struct request *req)
     review.probe = &probe;
     if (rc == OK)
         rc = probe_open(req, &options, &probe);
+    probe.tries_second_paths = true;
     if (rc == OK)
         rc = review_probe(req, &review);
     probe_close(&probe);

@@ -36,7 +36,7 @@ static int add_event_types(struct request *req)
     if (rc != OK)
         return rc;
     const char *path = request_whole_path(req, field_str(req, "path", ""));
-    json_object_set_new(req->reply, "subscribe_event_types", acl_event_types(acl, path));
+    json_object_set_new(req->reply, "subscribe_event_types", acl_event_types(req, acl, path));
     acl_unref(acl);
     return OK;
 }

@@ -50,7 +50,7 @@ static bool may_enter(struct request *req, const struct namespace *namespace, vo
 {
     const struct search *search = arg;
     const char *path = arena_join(&req->arena, namespace->path, req->path, NULL);
-    struct acl_verdict verdict = acl_check_wrapped(search->acl, OP_UPDATE, path, req->data, req->wrap_ttl_s);
+    struct acl_verdict verdict = acl_check_wrapped(req, search->acl, OP_UPDATE, path, req->data, req->wrap_ttl_s);
     if (!hold_allows(req, OP_UPDATE, &verdict) || !verdict.sudo)
         return false;
     if (namespace->locked_at != NULL)

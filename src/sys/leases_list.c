@@ -66,7 +66,7 @@ struct page {
 static bool may_list(struct request *req, const struct acl *acl, const char *dir, const json_t *query)
 {
     const char *path = request_whole_path(req, arena_join(&req->arena, "sys/leases/lookup/", dir, NULL));
-    struct acl_verdict verdict = acl_check_wrapped(acl, OP_LIST, path, query, req->wrap_ttl_s);
+    struct acl_verdict verdict = acl_check_wrapped(req, acl, OP_LIST, path, query, req->wrap_ttl_s);
     return hold_allows(req, OP_LIST, &verdict) && verdict.sudo && verdict.names_filter == NULL;
 }
 
@@ -97,7 +97,7 @@ static bool may_look_up(const struct page *page, const char *id)
     struct request *req = page->req;
     const char *path = request_whole_path(req, "sys/leases/lookup");
     json_t *body = json_pack("{s:s}", "lease_id", id);
-    bool may = acl_check_wrapped(page->acl, OP_UPDATE, path, body, req->wrap_ttl_s).allowed;
+    bool may = acl_check_wrapped(req, page->acl, OP_UPDATE, path, body, req->wrap_ttl_s).allowed;
     json_decref(body);
     return may;
 }

@@ -70,8 +70,7 @@ static int list_names(struct request *req, json_t **ret_names)
     if (rc != OK)
         return rc;
     json_t *below = json_array();
-    json_array_foreach(names, i, name)
-    {
+    json_array_foreach(names, i, name) {
         if (prefix == NULL || str_starts_with(json_string_value(name), prefix))
             json_array_append(below, name);
     }
@@ -117,8 +116,7 @@ int sys_policies_detailed_list(struct request *req)
     int rc = list_names(req, &names);
     if (rc != OK)
         return rc;
-    json_array_foreach(names, i, name)
-    {
+    json_array_foreach(names, i, name) {
         rc = policy_read(req, json_string_value(name), &record);
         if (rc == OK)
             json_object_set_new(info, record.name, describe(&record, "policy"));
@@ -293,11 +291,10 @@ static int answer_for(struct request *req, struct token *token)
     if (rc != OK)
         return rc;
     json_t *data = json_object();
-    json_array_foreach(paths, i, path)
-    {
+    json_array_foreach(paths, i, path) {
         const char *text = json_string_value(path), *whole = request_whole_path(req, text + (text[0] == '/'));
-        json_t *unsorted = capability_list(acl_capabilities_if_approved(acl, whole, true));
-        warn_of_approvals(req, text, acl_approvals(acl, whole));
+        json_t *unsorted = capability_list(acl_capabilities_if_approved(req, acl, whole, true));
+        warn_of_approvals(req, text, acl_approvals(req, acl, whole));
         json_t *names = json_list_sorted(unsorted);
         json_decref(unsorted);
         json_object_set_new(data, text, names);

@@ -113,8 +113,8 @@ static int add_presence(struct request *req, const struct acl *acl, const struct
     if (rc != OK)
         return rc;
     const char *path = arena_join(&req->arena, req->namespace->path, key->mount->path, found.path, NULL);
-    struct acl_verdict list = acl_check(acl, OP_LIST, arena_join(&req->arena, path, "/", NULL), NULL);
-    json_t *secret = acl_check(acl, OP_READ, path, NULL).allowed ? json_boolean(found.is_secret) : json_null();
+    struct acl_verdict list = acl_check(req, acl, OP_LIST, arena_join(&req->arena, path, "/", NULL), NULL);
+    json_t *secret = acl_check(req, acl, OP_READ, path, NULL).allowed ? json_boolean(found.is_secret) : json_null();
     json_t *folder = list.allowed ? json_boolean(found.is_folder) : json_null();
     if (list.names_filter == NULL)
         json_object_set_new(data, "exists", json_pack("{s:o, s:o}", "secret", secret, "folder", folder));

@@ -16,7 +16,7 @@ import subprocess
 import sys
 import tempfile
 
-from bench import ANEW, Bed, WORKS, say
+from bench import ANEW, POLICY, WORKS, Bed, say
 from lib import released
 from lib.node import Coffer
 from sections import publish
@@ -24,6 +24,7 @@ from sections import publish
 KEYS = 50
 ADDRESS_SPACE = 64 << 30  # the server then chooses maps that valgrind has room for
 WARM = 11 * KEYS  # requests before the first that counts: a write costs more once a secret has its ten versions
+UNDER_MANY_RULES = "kv v2 read, under 2,000 rules with 100 denies"
 
 
 class Counter:
@@ -46,14 +47,25 @@ class Counter:
         return int(re.search(r"^(?:totals|summary): (\d+)", text, re.M).group(1))
 
 
+def token_with_many_rules(bed: Bed) -> str:
+    """The rules are on the mount that is read, in each form that a grant or a denial can have."""
+    grants = ("kv/data/team{}/*", "kv/data/app{}/config", "kv/metadata/team{}/*", "kv/data/shared{}*")
+    denials = ("kv/data/team{}/prod/*", "kv/data/+/prod{}/*", "kv/data/*/Keys{}", "kv/secret{}", "sys/mounts/keep{}/")
+    rules = [(grants[n % len(grants)].format(n), "read") for n in range(1899)] + [(denials[n % len(denials)].format(n), "deny") for n in range(100)]
+    root = bed.cluster.root
+    root.write("sys/policies/acl/many", policy=POLICY + "".join(f'\npath "{path}" {{ capabilities = ["{given}"] }}' for path, given in rules)).ok()
+    return str(root.write("auth/token/create", policies=["many"], ttl="24h").ok(200).auth["client_token"])
+
+
 def asker(bed, work):
     """A function that asks this n times, over one connection."""
-    method, path, body, with_token = WORKS[work][:4]
+    method, path, body, with_token = WORKS["kv v2 read" if work == UNDER_MANY_RULES else work][:4]
+    token = token_with_many_rules(bed) if work == UNDER_MANY_RULES else bed.token
     leader = bed.cluster.wait_leader()
     context = ssl.create_default_context(cafile=str(bed.authority.ca_file))
     context.set_ecdh_curve("prime256v1")  # a system may prefer slow curves
     connection = http.client.HTTPSConnection(leader.host, leader.port, context=context)
-    headers = {**({"X-Vault-Token": bed.token} if with_token else {}), **({"Connection": "close"} if work in ANEW else {})}
+    headers = {**({"X-Vault-Token": token} if with_token else {}), **({"Connection": "close"} if work in ANEW else {})}
 
     def ask(n):
         for number in range(n):
@@ -96,7 +108,7 @@ def arguments():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--requests", type=int, default=100, help="in each batch")
     parser.add_argument("--batches", type=int, default=15, help="of each kind of request")
-    parser.add_argument("--work", nargs="+", default=list(WORKS), choices=list(WORKS))
+    parser.add_argument("--work", nargs="+", default=[*WORKS, UNDER_MANY_RULES], choices=[*WORKS, UNDER_MANY_RULES])
     parser.add_argument("--releases", nargs="+", default=[], metavar="COMMIT", help="earlier releases to build and measure too")
     parser.add_argument("--audit", action="store_true", help="with an audit file")
     parser.add_argument("--keep", type=pathlib.Path, metavar="FOLDER", help="where valgrind's files are to stay")

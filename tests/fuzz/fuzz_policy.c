@@ -5,11 +5,15 @@
 
 #include "base/json.h"
 #include "config/policy_lint.h"
+#include "core/engine/request.h"
+#include "core/records/policy/policy_private.h"
 #include "core/records/policy_advice/policy_bypass.h"
 #include "core/records/policy_advice/policy_explain.h"
 
 int LLVMFuzzerInitialize(int *argc, char ***argv);
 int LLVMFuzzerTestOneInput(const unsigned char *data, size_t size);
+
+static struct request unrouted; /* it has no mounts */
 
 int LLVMFuzzerInitialize(int *argc, char ***argv)
 {
@@ -23,14 +27,14 @@ static void ask(const struct acl *acl, const char *path)
 {
     json_t *body = json_pack("{s:s, s:i}", "a", path, "b", 1);
     for (int operation = OP_READ; operation <= OP_RENEW; operation++) {
-        struct acl_verdict verdict = acl_check(acl, (enum operation)operation, path, body);
-        unsigned capabilities = acl_capabilities(acl, path, operation_lists((enum operation)operation));
+        struct acl_verdict verdict = acl_check(&unrouted, acl, (enum operation)operation, path, body);
+        unsigned capabilities = acl_capabilities(&unrouted, acl, path, operation_lists((enum operation)operation));
         if (operation != OP_HELP && verdict.allowed && capabilities == CAP_DENY)
             abort();
         if (verdict.allowed && verdict.factors != NULL)
             abort();
     }
-    json_decref(acl_approvals(acl, path));
+    json_decref(acl_approvals(&unrouted, acl, path));
     acl_touches(acl, path);
     json_decref(body);
 }
@@ -53,10 +57,10 @@ static void find_bypasses(struct policy *policy)
         {"c/", OP_LIST, .help = ""},
         {0},
     };
-    const struct mount_routes mount = {"a/", routes};
+    const struct acl_place mount = {"a/", 2, routes};
     json_t *warnings = json_array();
-    policy_find_bypasses(&(struct bypass_search){.policy = policy, .mounts = &mount, .n_mounts = 1}, warnings,
-                         warnings);
+    policy_find_bypasses(&(struct bypass_search){.req = &unrouted, .policy = policy, .mounts = &mount, .n_mounts = 1},
+                         warnings, warnings);
     json_decref(warnings);
 }
 
@@ -76,5 +80,9 @@ int LLVMFuzzerTestOneInput(const unsigned char *data, size_t size)
     }
     lint((const char *)data, len);
     free(path);
+    while (unrouted.n_owned > 0)
+        json_decref(unrouted.owned[--unrouted.n_owned]);
+    arena_close(&unrouted.arena);
+    arena_init(&unrouted.arena);
     return 0;
 }

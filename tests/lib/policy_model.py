@@ -8,11 +8,13 @@ A policy is a list of rules (path, capabilities). Of all rules that fit a path o
 3. else, for a path with a '/' at its end, what 2. says without it
 
 A denial in 3. counts also where 2. found a lesser rule (N-041 in tests/server/cves.md). OpenBao 2.7.2 lets such a path be
-listed: the one difference there is, and the model says what each of the two does.
+listed. In Coffer a denial also beats a grant that it lies wholly inside, and a '*' inside it is a wildcard. The model says what
+each of the two does. It knows no mounts: tests/properties/exceptions.py has the rules that depend on them.
 
 Policies and paths are those of the root namespace; whole() turns one that another namespace has into it.
 """
 import itertools
+import re
 
 ALL = ("create", "delete", "list", "patch", "read", "sudo", "update")
 OLD_WORDS = {
@@ -88,6 +90,42 @@ def deciding(rules, path, denies_bare):
     return other if is_denied else found
 
 
+class Reading(Pattern):
+    """A denial's path as it was meant: a '*' inside it stands for any part of one segment."""
+
+    def __init__(self, written: Pattern) -> None:
+        super().__init__("/" + re.sub(r"(?<![^/])\*(?=/)", "+", written.text) + "*" * written.has_star)
+        self.has_plus, self.is_exact = True, False
+
+    def fits(self, path: str) -> bool:
+        parts = ["[^/]*" if part == "+" else "[^/]*".join(map(re.escape, part.split("*"))) for part in self.segments]
+        return bool(re.fullmatch("/".join(parts) + ".*" * self.has_star, path))
+
+    def priority(self) -> tuple[object, ...]:
+        return (len(re.split("[+*]", self.text)[0]), not self.has_star, -self.segments.count("+"), len(self.text), self.text)
+
+
+def is_inside(inner: Pattern, outer: Pattern) -> bool:
+    return (outer.has_star or not inner.has_star) and outer.fits(inner.text)
+
+
+def outranks(one: Pattern, other: Pattern) -> bool:
+    return not other.is_exact and (one.is_exact or one.priority() > other.priority())
+
+
+def is_beaten(rules: list[tuple[Pattern, set[str]]], path: str, winner: Pattern, capability: str) -> bool:
+    """Whether a denial beats the rule that wins, and no narrower rule inside that denial grants the capability."""
+    paths = [path, path.removesuffix("/")]
+    written = [pattern for pattern, given in rules if "deny" in given]
+    denials = [pattern for pattern in written if is_inside(pattern, winner)] + [
+        reading for reading in (Reading(pattern) for pattern in written if "*" in pattern.text)
+        if is_inside(reading, winner) or outranks(reading, winner)]
+    grants = [pattern for pattern, given in rules if capability in given and "deny" not in given and
+              any(map(pattern.fits, paths if capability == "list" else [path]))]
+    return any(any(map(denial.fits, paths)) and not any(is_inside(grant, denial) and outranks(grant, denial) for grant in grants)
+               for denial in denials)
+
+
 def whole(policy, namespace):
     """What a policy of a namespace ("team1/") says, as the root namespace would write it."""
     return [(namespace + path.removeprefix("/"), given) for path, given in policy] if namespace else policy
@@ -95,10 +133,11 @@ def whole(policy, namespace):
 
 def capabilities(policies, path, server="coffer"):
     """Sorted, as sys/capabilities answers."""
-    rule = deciding(merge(policies), path, denies_bare=server == "coffer")
-    if rule is None or not rule[1] or "deny" in rule[1]:
+    rules = merge(policies)
+    rule = deciding(rules, path, denies_bare=server == "coffer")
+    if rule is None or "deny" in rule[1]:
         return ["deny"]
-    return sorted(rule[1])
+    return sorted(one for one in rule[1] if server != "coffer" or not is_beaten(rules, path, rule[0], one)) or ["deny"]
 
 
 def as_hcl(policy):

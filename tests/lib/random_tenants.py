@@ -10,7 +10,7 @@ import re
 from typing import Any
 
 from .client import Client
-from .policy_model import Pattern
+from .policy_model import Pattern, best, is_inside, merge
 
 SECRETS = ("a/a", "a/b", "a/ab", "b/a", "b/b", "b/ab", "ab/a", "ab/b")
 POLICIES = ("p0", "p1", "p2", "p3", "p4")
@@ -146,6 +146,13 @@ class Tenant:
         denies = [rule.path for rule in self.rules_of(holder) if rule.capabilities == ["deny"] and rule.constraint != EXPIRED]
         filled = [TEMPLATE.sub(lambda found: holder.values.get(found[0], found[0]), deny) for deny in denies]
         return any(Pattern(self.path + deny).fits(path) for deny in filled)
+
+    def has_deny_inside_grant(self, holder: Holder, path: str) -> bool:
+        filled = [(self.path + TEMPLATE.sub(lambda found: holder.values.get(found[0], found[0]), rule.path), rule.capabilities)
+                  for rule in self.rules_of(holder) if rule.constraint != EXPIRED]
+        rules = merge([filled])
+        return any("deny" in given and pattern.fits(form) and is_inside(pattern, winner[0])
+                   for form in (path, path.rstrip("/")) if (winner := best(rules, form)) for pattern, given in rules)
 
     def denies_by_template(self, holder: Holder, path: str) -> bool:
         """Whether a rule whose template the holder cannot fill denies this path, which begins at the root namespace."""

@@ -31,7 +31,7 @@ def has_own_limit(role: Body | None, request: Body, **_: object) -> bool:
 
 DIFFERENCES = [
     Difference(policies.Paths, "less", lambda **case: policies.Paths.model(**case) != policies.Paths.model(**case, server="bao"),
-               "A denial for a directory without its slash holds for its list too."),
+               "A denial holds for the list of its directory, inside a grant that outranks it, and with an inner * as a wildcard."),
     Difference(tokens.Limits, "less", has_own_limit,
                "When OpenBao renews a role's token, it forgets the limits of the request that created it."),
     Difference(tokens.Limits, "more", has_own_limit,

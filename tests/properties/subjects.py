@@ -8,6 +8,7 @@ from . import (
     aws_auth,
     cert,
     database,
+    exceptions,
     jwt,
     kubernetes,
     kv,
@@ -21,7 +22,7 @@ from . import (
 from .framework import Property
 
 PROPERTIES: list[type[Property]] = [
-    policies.Paths, policies.Requests,
+    policies.Paths, policies.Requests, exceptions.Exceptions,
     approvals.Factors,
     tokens.Rights, tokens.Limits,
     approle.SecretIds, approle.Tokens,

@@ -5,8 +5,10 @@
 
 #include "base/clock.h"
 #include "base/duration.h"
+#include "base/glob.h"
 #include "base/json_text.h"
 #include "base/str.h"
+#include "cli/cli.h"
 #include "cli/client/api.h"
 #include "cli/command/credentials.h"
 #include "cli/options.h"
@@ -52,13 +54,38 @@ static int add_path(struct log_filter *filter, const char *text)
     return EXIT_OK;
 }
 
+/* A wildcard in the first path stands for a name that the entry lacks, and so for any that is searched for. */
+static bool matches_first_path(const struct log_filter *filter, struct log_entry *entry, const char *below)
+{
+    char *path = arena_join(&entry->arena, entry->mount, below, NULL);
+    for (char *plus = path + strlen(entry->mount); (plus = strchr(plus, '+')) != NULL; plus++)
+        *plus = strchr(entry->path, '+') == NULL ? '*' : '+';
+    for (size_t i = 0; i < json_array_size(filter->patterns); i++)
+        if (glob_fits(path, cli_text(json_array_get(filter->patterns, i))))
+            return true;
+    return moves_fit(filter->moves, entry, path, filter->patterns);
+}
+
+static bool is_second_path(const struct log_filter *filter, struct log_entry *entry)
+{
+    if (!str_starts_with(entry->path, entry->mount) || !str_starts_with(entry->mount, entry->namespace))
+        return false;
+    json_t *paths = cli_hooks->first_paths(entry->mount_type, entry->mount + strlen(entry->namespace),
+                                           entry->path + strlen(entry->mount), entry->operation);
+    bool matches = false;
+    for (size_t i = 0; !matches && i < json_array_size(paths); i++)
+        matches = matches_first_path(filter, entry, cli_text(json_array_get(paths, i)));
+    json_decref(paths);
+    return matches;
+}
+
 static bool matches_path(const struct log_filter *filter, struct log_entry *entry, const struct kv_access *access)
 {
     if (json_array_size(filter->patterns) == 0)
         return str_starts_with(entry->namespace, filter->namespace);
     return moves_fit(filter->moves, entry, entry->path, filter->patterns) ||
            moves_fit(filter->moves, entry, access->name, filter->patterns) ||
-           moves_fit(filter->moves, entry, access->destination, filter->patterns);
+           moves_fit(filter->moves, entry, access->destination, filter->patterns) || is_second_path(filter, entry);
 }
 
 /* ---- Values ---- */

@@ -187,9 +187,8 @@ const struct option_def audit_search_options[] = {
      NULL, NULL},
     {"display-name", OPTION_LIST, "The same for a login's display name, such as userpass-alice.", NULL, NULL},
     {"path", OPTION_LIST,
-     "Only this API path or kv secret, and what is below it. It follows moves in both directions, and is relative to "
-     "-namespace, which "
-     "includes nested namespaces. * stands for any text.",
+     "Only this API path or kv secret, its second paths, and what is below it. It follows moves in both directions, "
+     "and is relative to -namespace, which includes nested namespaces. * stands for any text.",
      NULL, NULL},
     {"since", OPTION_TEXT, "Only from this time on: 36h or 30d ago, a date in UTC, or an RFC 3339 time.", NULL, NULL},
     {"until", OPTION_TEXT, "Only up to this time, or to the end of this date.", NULL, NULL},

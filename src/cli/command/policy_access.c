@@ -200,6 +200,10 @@ static const char *name_of(struct cli *cli, const json_t *principal)
 static const char *rule_of(struct cli *cli, const json_t *principal)
 {
     const char *rule = json_str(principal, "rule", ""), *condition = json_str(principal, "condition", NULL);
+    const json_t *second = json_map_at(principal, "second_path");
+    if (second != NULL)
+        rule =
+            cli_printf(cli, "%s, by %s on %s", rule, json_str(second, "operation", ""), json_str(second, "path", ""));
     if (json_object_get(principal, "approval") != NULL)
         rule = cli_printf(cli, "%s, after approval by %s", rule, json_str(principal, "approval", ""));
     if (condition == NULL)

@@ -7,6 +7,7 @@
 #include "base/json_text.h"
 #include "cli/upgrade/engine_limits.h"
 #include "cli/upgrade/policy.h"
+#include "cli/upgrade/policy_exceptions.h"
 
 static bool is_set(const json_t *object, const char *name)
 {
@@ -107,6 +108,26 @@ const struct upgrade_rule upgrade_rules[] = {
      .mount = "sys",
      .path = "policies/acl/",
      .affects = lacks_entity_search},
+    {.id = "policy-exceptions",
+     .change = "These rules now take access away from a grant of their own policy: on a second path, inside that "
+               "grant, or as they were meant. Each is shown with one such path.",
+     .advice = "If holders need that path, give it a rule that spells out as much of the name as the exception does.",
+     .mount = "sys",
+     .path = "policies/acl/",
+     .affected_items = upgrade_own_exceptions},
+    {.id = "policy-guards",
+     .change = "These denials and control groups now do the same to a wider grant that their holders have from "
+               "another policy.",
+     .advice = "Find the holders with `policy holders`, and see whether they need that path.",
+     .mount = "sys",
+     .path = "policies/acl/",
+     .affected_items = upgrade_guards_against_others},
+    {.id = "policy-repeated-keys",
+     .change = "These JSON policies have a key twice. A denial or control group under the earlier one now holds.",
+     .advice = "Write each key once.",
+     .mount = "sys",
+     .path = "policies/acl/",
+     .affects = upgrade_repeats_guard},
 
     /* ---- Tokens and logins ---- */
 

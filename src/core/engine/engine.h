@@ -99,6 +99,8 @@ enum route_flag {
     /* Honours X-Coffer-Optional, which keeps refusals out of the audit log: only for reads that return no secret. */
     ROUTE_OPTIONAL = 1 << 25,
     ROUTE_NO_HOLD = 1 << 26, /* cannot be executed later, so a control group refuses it instead of holding it */
+    /* A denial that fits no row of the mount is read as if it began with this row's first segment. */
+    ROUTE_IMPLIED = 1 << 27,
     /* With ROUTE_FOLDS or ROUTE_TRIMS: rules that spell the name with capitals, or with the slash, match as well. */
     ROUTE_RULE_SPELLINGS = 1 << 30,
 };
@@ -154,7 +156,8 @@ struct route {
     const char *path; /* "config/root", "roles/" (a list), "roles/:name", "data/" and then "*path"; NULL ends the table.
                        * :name takes one segment of [A-Za-z0-9_.-] that begins and ends in [A-Za-z0-9_];
                        * @name the same with @ inside it, too;
-                       * *name takes all the rest, not empty; but for what stands behind it: "*path/tune". */
+                       * *name takes all the rest, not empty; but for what stands behind it: "*path/tune".
+                       * A name that ends in _ref takes the alias "default" in any case. */
     enum operation operation; /* OP_UPDATE is reached by create too, unless there is an own OP_CREATE */
     int (*handler)(struct request *req);
     unsigned flags;
@@ -234,8 +237,10 @@ struct engine {
 
     const struct type_alias *aliases;
     const struct unsupported *unsupported;
-    const struct policy_source *policy_sources;  /* of an auth method: see policy_source.h */
-    const struct event_effect *event_effects;    /* event.h */
+    const struct policy_source *policy_sources; /* of an auth method: see policy_source.h */
+    const struct event_effect *event_effects;   /* event.h */
+    /* With routes_of: the routes of a mount that publishes this type of event. */
+    const struct route *(*routes_of_event)(const char *type);
     const struct event_backfill *event_backfill; /* event_schedule.h */
     enum lockout_names lockout;
     const char

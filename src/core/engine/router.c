@@ -104,6 +104,14 @@ int router_match(const struct route *routes, const char *path, enum operation op
     return path_known ? ERR_UNSUPPORTED : ERR_NOTFOUND;
 }
 
+const struct route *router_find(const struct route *routes, const char *path, enum operation operation)
+{
+    for (const struct route *route = routes; route != NULL && route->path != NULL; route++)
+        if (does(route, operation) && fit(route->path, path, NULL) == FITS)
+            return route;
+    return NULL;
+}
+
 bool route_has_path(const struct route *routes, const char *path, unsigned flag)
 {
     for (const struct route *route = routes; route != NULL && route->path != NULL; route++)

@@ -17,6 +17,9 @@
 int router_match(const struct route *routes, const char *path, enum operation operation, const struct route **ret_route,
                  json_t **ret_captures) MUST_CHECK;
 
+/* The row that router_match() would find, or NULL. */
+const struct route *router_find(const struct route *routes, const char *path, enum operation operation);
+
 /*
  * Matches req->mount_relative, and sets req->route and req->captures. This is the only place where names are normalised
  * (ROUTE_FOLDS, ROUTE_TRIMS), so the handler gets the name that the policies were asked about.

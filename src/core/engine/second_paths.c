@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "core/engine/second_paths.h"
 
+#include <assert.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/words.h"
+
+/* ---- Rows ---- */
 
 /* Rows without help only return an error. */
 static bool is_guarded(const struct route *route)
@@ -18,8 +22,8 @@ static bool has_capture(const struct route *route)
 
 static bool share_handler(const struct route *a, const struct route *b)
 {
-    const char *variant_a = a->variant != NULL ? a->variant : "", *variant_b = b->variant != NULL ? b->variant : "";
-    if (a->handler != b->handler || a->records != b->records || strcmp(variant_a, variant_b) != 0)
+    if (a->handler != b->handler || a->records != b->records ||
+        strcmp(a->variant != NULL ? a->variant : "", b->variant != NULL ? b->variant : "") != 0)
         return false;
     /* The top directory is another one than any subdirectory. */
     return !(operation_lists(a->operation) || operation_lists(b->operation)) || has_capture(a) == has_capture(b);
@@ -32,14 +36,110 @@ static bool is_declared_for(const struct route *second, const struct route *rout
     return (both_write || second->operation == route->operation) && has_word(second->second_path_of, route->path);
 }
 
+/* Adds `twin` and the rows that share its handler to the n rows that are found so far. Returns their new number. */
+static size_t add_twins(const struct route *routes, const struct route *second, const struct route *twin,
+                        const struct route **rows, size_t n)
+{
+    for (const struct route *route = routes; route->path != NULL; route++) {
+        size_t i = 0;
+        if (route->handler != twin->handler || route == second || !is_guarded(route) || !share_handler(twin, route))
+            continue;
+        while (i < n && rows[i] != route)
+            i++;
+        assert(i < FIRST_PATHS_MAX);
+        rows[i] = route;
+        n += i == n;
+    }
+    return n;
+}
+
+size_t route_first_paths(const struct route *routes, const struct route *second,
+                         const struct route *ret_rows[FIRST_PATHS_MAX])
+{
+    if (!is_guarded(second))
+        return 0;
+    size_t n = add_twins(routes, second, second, ret_rows, 0);
+    for (const struct route *twin = routes; second->second_path_of != NULL && twin->path != NULL; twin++)
+        if (is_declared_for(second, twin))
+            n = add_twins(routes, second, twin, ret_rows, n);
+    return n;
+}
+
 bool route_is_second_path(const struct route *routes, const struct route *second, const struct route *route)
 {
-    if (second == route || !is_guarded(second) || !is_guarded(route))
+    const struct route *rows[FIRST_PATHS_MAX];
+    if (second->handler != route->handler && second->second_path_of == NULL)
         return false;
-    if (share_handler(second, route))
-        return true;
-    for (const struct route *twin = routes; second->second_path_of != NULL && twin->path != NULL; twin++)
-        if ((twin == route || share_handler(twin, route)) && is_declared_for(second, twin))
+    for (size_t n = route_first_paths(routes, second, rows); n > 0; n--)
+        if (rows[n - 1] == route)
             return true;
     return false;
+}
+
+bool route_may_be_second_path(const struct route *routes, const struct route *route)
+{
+    for (const struct route *other = routes; other->path != NULL; other++)
+        if (other->handler == route->handler && other != route)
+            return true;
+    return route->second_path_of != NULL || strstr(route->path, "_ref") != NULL;
+}
+
+/* ---- Names ---- */
+
+static bool is_capture(const char *segment)
+{
+    return *segment == ':' || *segment == '@' || *segment == '*';
+}
+
+struct route_names route_names_of(const struct route *route, const char *path)
+{
+    struct route_names names = {0};
+    for (const char *at = route->path; *at != '\0';) {
+        size_t len = strcspn(at, "/");
+        size_t value_len = *at == '*' ? strlen(path) - strlen(at + len) : strcspn(path, "/");
+        if (is_capture(at)) {
+            assert(names.n < ROUTE_NAMES_MAX);
+            names.items[names.n++] = (struct route_name){at + 1, path, len - 1, value_len};
+        }
+        at += len + (at[len] == '/');
+        path += value_len + (path[value_len] == '/');
+    }
+    return names;
+}
+
+const struct route_name *route_names_find(const struct route_names *names, const struct route_name *like)
+{
+    for (const struct route_name *name = names->items; name < names->items + names->n; name++)
+        if (name->capture_len == like->capture_len && memcmp(name->capture, like->capture, like->capture_len) == 0)
+            return name;
+    return NULL;
+}
+
+static bool is_default_alias(const struct route_name *name)
+{
+    return name->capture_len > 4 && memcmp(name->capture + name->capture_len - 4, "_ref", 4) == 0 && name->len == 7 &&
+           strncasecmp(name->value, "default", 7) == 0;
+}
+
+/* What stands for one segment of a route's path. */
+static const char *segment_with(struct arena *arena, const char *segment, size_t len, const struct route_names *names)
+{
+    if (!is_capture(segment))
+        return arena_strndup(arena, segment, len);
+    const struct route_name *name =
+        route_names_find(names, &(struct route_name){.capture = segment + 1, .capture_len = len - 1});
+    if (name == NULL)
+        return *segment == '*' && segment[len] == '\0' ? "*" : "+";
+    return is_default_alias(name) ? "default" : arena_strndup(arena, name->value, name->len);
+}
+
+const char *route_path_with(struct arena *arena, const struct route *route, const struct route_names *names)
+{
+    const char *path = "";
+    for (const char *at = route->path; *at != '\0';) {
+        size_t len = strcspn(at, "/");
+        path = arena_join(arena, path, segment_with(arena, at, len, names), at[len] == '/' ? "/" : "", NULL);
+        at += len + (at[len] == '/');
+    }
+    return path;
 }

@@ -1,11 +1,41 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* second_paths.h — which rows of a route table do the same job, so that a rule for one needs a rule for the other. */
+/*
+ * second_paths.h — which rows of a route table do the same job. A row that a client can use instead of another is a
+ * second path of that one, and that one is its first path. All paths here are below the mount.
+ */
 #ifndef COFFER_CORE_SECOND_PATHS_H
 #define COFFER_CORE_SECOND_PATHS_H
 
+#include "base/arena.h"
 #include "core/engine/engine.h"
+
+#define ROUTE_NAMES_MAX 4
+#define FIRST_PATHS_MAX 32
 
 /* Whether a client can use `second` instead of `route`. Both are rows of `routes`, and may have the same path. */
 bool route_is_second_path(const struct route *routes, const struct route *second, const struct route *route);
+/* Finds the rows whose job `second` can do, and returns how many there are. */
+size_t route_first_paths(const struct route *routes, const struct route *second,
+                         const struct route *ret_rows[FIRST_PATHS_MAX]);
+/* Whether the row may have first paths, or a name with an alias. Much cheaper than finding them. */
+bool route_may_be_second_path(const struct route *routes, const struct route *route);
+
+/* What a path has for one capture of its route. Neither text is terminated. */
+struct route_name {
+    const char *capture, *value;
+    size_t capture_len, len;
+};
+
+struct route_names {
+    struct route_name items[ROUTE_NAMES_MAX];
+    size_t n;
+};
+
+/* The path must have the form of the route's, but its names may be wildcards. */
+struct route_names route_names_of(const struct route *route, const char *path);
+/* The name that has the same capture as `like`, or NULL. */
+const struct route_name *route_names_find(const struct route_names *names, const struct route_name *like);
+/* The route's path with these names. One that is missing becomes a policy's wildcard. Owned by the arena. */
+const char *route_path_with(struct arena *arena, const struct route *route, const struct route_names *names);
 
 #endif

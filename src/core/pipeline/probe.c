@@ -5,8 +5,10 @@
 #include <string.h>
 
 #include "base/api_path.h"
+#include "core/engine/second_paths.h"
 #include "core/pipeline/request_private.h"
 #include "core/pipeline/verdict.h"
+#include "core/records/policy/policy_sample.h"
 #include "storage/txn/txn.h"
 
 static int parse_operation(struct request *req, const char *name, enum operation *ret_operation)
@@ -84,6 +86,75 @@ const char *probe_warning(const struct probe *probe)
     return NULL;
 }
 
+/* ---- Deciding ---- */
+
+struct hearing {
+    struct request *request;
+    const struct acl *acl;
+    const struct principal *principal;
+    json_t *(*describe)(const struct acl_decision *decision);
+};
+
+static json_t *describe_at(const struct hearing *hearing, const char *path, enum operation operation)
+{
+    const struct principal *principal = hearing->principal;
+    struct acl_decision decision = {hearing->acl, principal->token.namespace->path, path, operation,
+                                    request_verdict(hearing->request, hearing->acl, path, operation)};
+    bool lacks_entity = principal->kind == PRINCIPAL_TOKEN && principal->token.entity_id[0] == '\0';
+    /* An assumed token has no record, and stands for any token with its policies. */
+    if (decision.verdict.reason == ACL_NEEDS_APPROVAL && lacks_entity && principal->token.record != NULL)
+        decision.verdict.reason = ACL_NEEDS_ENTITY;
+    return hearing->describe(&decision);
+}
+
+/* The request is on the second path's route. A name that the probe's path lacks is taken from each rule in turn. */
+static json_t *describe_second_path(const struct hearing *hearing, struct arena *arena, struct acl_place second,
+                                    enum operation operation)
+{
+    const struct request *request = hearing->request;
+    size_t n = strpbrk(second.path, "+*") != NULL ? hearing->acl->n_rules : 0;
+    for (size_t i = 0; i <= n; i++) {
+        const char *path =
+            i == 0 ? second.path
+                   : sample_overlap(arena, second.path, sample_of_rule(arena, &hearing->acl->rules[i - 1].pattern));
+        if (path == NULL || !sample_has_route(arena, path + second.mount_len, second.routes, request->route))
+            continue;
+        json_t *description = describe_at(hearing, path, operation);
+        if (description == NULL)
+            continue;
+        json_object_set_new(description, "second_path",
+                            json_pack("{s:s, s:s}", "path", path + strlen(request->namespace->path), "operation",
+                                      operation_name(operation)));
+        return description;
+    }
+    return NULL;
+}
+
+static json_t *describe_second_paths(const struct hearing *hearing, const char *path)
+{
+    struct request *request = hearing->request;
+    const struct acl_place place = acl_place_of_request(request, path);
+    const struct route *first = request->route;
+    json_t *description = NULL;
+    struct arena arena;
+    if (first == NULL || place.routes == NULL)
+        return NULL;
+    const struct route_names names = route_names_of(first, path + place.mount_len);
+    arena_init(&arena);
+    for (const struct route *second = place.routes; description == NULL && second->path != NULL; second++) {
+        if (!route_is_second_path(place.routes, second, first))
+            continue;
+        request->route = second;
+        bool creates = request->operation == OP_CREATE && second->exists != NULL;
+        description =
+            describe_second_path(hearing, &arena, acl_place_at(&arena, &place, route_path_with(&arena, second, &names)),
+                                 creates ? OP_CREATE : second->operation);
+    }
+    request->route = first;
+    arena_close(&arena);
+    return description;
+}
+
 int probe_decide(struct request *req, const struct probe *probe, struct principal *principal,
                  struct policy_drafts drafts, json_t *(*describe)(const struct acl_decision *decision),
                  json_t **ret_description)
@@ -93,19 +164,15 @@ int probe_decide(struct request *req, const struct probe *probe, struct principa
     size_t own_folding = req->folds_behind;
     assert(namespace_is_within(request->namespace, principal->token.namespace));
     req->folds_behind = request->folds_behind;
-    int rc =
-        policy_simulate(req, principal, drafts, has_flag(request, ROUTE_RULE_SPELLINGS) ? NULL : probe->path, &acl);
+    bool is_anywhere = probe->tries_second_paths || request_is_decided_elsewhere(request);
+    int rc = policy_simulate(req, principal, drafts, is_anywhere ? NULL : probe->path, &acl);
     req->folds_behind = own_folding;
     if (rc != OK)
         return rc;
-    const char *path = request_rule_spelling(request, acl, probe->path);
-    struct acl_decision decision = {acl, principal->token.namespace->path, path, request->operation,
-                                    request_verdict(request, acl, path, request->operation)};
-    bool lacks_entity = principal->kind == PRINCIPAL_TOKEN && principal->token.entity_id[0] == '\0';
-    if (decision.verdict.reason == ACL_NEEDS_APPROVAL && lacks_entity && principal->token.record != NULL)
-        decision.verdict.reason =
-            ACL_NEEDS_ENTITY; /* not of an assumed token, which stands for any with its policies */
-    *ret_description = describe(&decision);
+    const struct hearing hearing = {request, acl, principal, describe};
+    *ret_description = describe_at(&hearing, request_rule_spelling(request, acl, probe->path), request->operation);
+    if (*ret_description == NULL && probe->tries_second_paths)
+        *ret_description = describe_second_paths(&hearing, probe->path);
     acl_unref(acl);
     return OK;
 }

@@ -21,6 +21,8 @@ struct probe_options {
 struct probe {
     struct request *request;
     const char *path; /* as policies see it */
+    /* If the request's own path gives no description, probe_decide() tries its second paths. */
+    bool tries_second_paths;
 };
 
 /* Errors have a message. Call probe_close() in any case. */
@@ -35,7 +37,8 @@ const char *probe_warning(const struct probe *probe);
 
 /*
  * Calls describe() with the decision, and passes on its result. The probe's namespace must be the principal's, or below
- * it. ERR_DENIED if the principal's entity is disabled or gone.
+ * it. The description of a second path gets "second_path": {"path", "operation"}. ERR_DENIED if the principal's entity
+ * is disabled or gone.
  */
 int probe_decide(struct request *req, const struct probe *probe, struct principal *principal,
                  struct policy_drafts drafts, json_t *(*describe)(const struct acl_decision *decision),

@@ -318,7 +318,7 @@ static int check_may_write(struct request *req)
     struct acl *acl = NULL;
     const char *path = request_guarded_path(req);
     int rc = find_acl(req, path, &acl);
-    if (rc == OK && (acl_capabilities_if_approved(acl, path, false) & (CAP_CREATE | CAP_UPDATE | CAP_ROOT)) == 0)
+    if (rc == OK && (acl_capabilities_if_approved(req, acl, path, false) & (CAP_CREATE | CAP_UPDATE | CAP_ROOT)) == 0)
         rc = request_deny_by_acl(req, acl, path, request_verdict(req, acl, path, req->operation));
     acl_unref(acl);
     return rc;
@@ -402,10 +402,10 @@ int request_would_be_allowed(struct request *req, enum operation operation, cons
     int rc = router_match(request_routes(req), path, operation, &route, &captures);
     assert(rc == OK && !(route->flags & (ROUTE_FOLDS | ROUTE_TRIMS)));
     json_decref(captures);
-    if ((rc = policy_acl(req, req->token, whole, &acl)) != OK)
+    if ((rc = policy_acl(req, req->token, NULL, &acl)) != OK)
         return rc;
     const struct acl_request question = {.operation = operation, .path = whole, .body = body, .fields = route->fields};
-    *ret_allowed = allows(acl_decide(acl, &question), (route->flags & ROUTE_SUDO) != 0);
+    *ret_allowed = allows(acl_decide(req, acl, &question), (route->flags & ROUTE_SUDO) != 0);
     acl_unref(acl);
     return OK;
 }
@@ -414,7 +414,7 @@ static int check_policies(struct request *req)
 {
     struct acl *acl = NULL;
     const char *path = request_guarded_path(req);
-    int rc = find_acl(req, has_flag(req, ROUTE_RULE_SPELLINGS) ? NULL : path, &acl);
+    int rc = find_acl(req, request_is_decided_elsewhere(req) ? NULL : path, &acl);
     if (rc != OK)
         return rc;
     path = req->pipeline->rule_spelling = request_rule_spelling(req, acl, path);

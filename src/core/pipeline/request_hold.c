@@ -422,10 +422,10 @@ int request_approval_covers(struct request *req, enum operation operation, const
     if (!is_executing(req) || router_match(request_routes(req), path, operation, &route, &captures) != OK)
         return OK;
     json_decref(captures);
-    int rc = policy_acl(req, req->token, whole, &acl);
+    int rc = policy_acl(req, req->token, NULL, &acl);
     if (rc != OK)
         return rc;
-    struct acl_verdict verdict = acl_decide(acl, &(struct acl_request){operation, whole, body, route->fields, 0});
+    struct acl_verdict verdict = acl_decide(req, acl, &(struct acl_request){operation, whole, body, route->fields, 0});
     if (verdict.reason == ACL_NEEDS_APPROVAL && !(route->flags & ROUTE_SUDO))
         rc = hold_approvers_satisfy(req, verdict.factors, operation_name(operation), ret_covers);
     acl_unref(acl);

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "core/engine/second_paths.h"
 #include "core/pipeline/request_private.h"
 #include "core/records/policy_advice/policy_explain.h"
 #include "core/records/policy/policy_spelling.h"
@@ -14,10 +15,11 @@
  * True if the policies say nothing about this request: no rule denies the path, and no rule grants it subject to
  * restrictions that the request violates.
  */
-static bool is_unregulated(const struct acl *acl, const struct acl_request *question, const struct acl_verdict *verdict)
+static bool is_unregulated(struct request *req, const struct acl *acl, const struct acl_request *question,
+                           const struct acl_verdict *verdict)
 {
     unsigned capability = question->operation == OP_LIST ? CAP_LIST : CAP_UPDATE;
-    return verdict->granted_by == NULL && !(acl_capabilities_if_approved(acl, question->path, false) & capability);
+    return verdict->granted_by == NULL && !(acl_capabilities_if_approved(req, acl, question->path, false) & capability);
 }
 
 /* A node's own routes have no transaction, and final ones replace or end the state that would record the request. */
@@ -30,16 +32,17 @@ static struct acl_verdict limit_holding(const struct request *req, struct acl_ve
     return verdict;
 }
 
-struct acl_verdict request_verdict(const struct request *req, const struct acl *acl, const char *path,
+struct acl_verdict request_verdict(struct request *req, const struct acl *acl, const char *path,
                                    enum operation operation)
 {
     const struct acl_request question = {.operation = operation,
                                          .path = path,
                                          .body = req->data,
                                          .fields = req->route != NULL ? req->route->fields : NULL,
-                                         .wrap_ttl_s = req->wrap_ttl_s};
-    struct acl_verdict verdict = acl_decide(acl, &question);
-    if (has_flag(req, ROUTE_CHECKS_RIGHTS) && is_unregulated(acl, &question, &verdict))
+                                         .wrap_ttl_s = req->wrap_ttl_s,
+                                         .is_routed = true};
+    struct acl_verdict verdict = acl_decide(req, acl, &question);
+    if (has_flag(req, ROUTE_CHECKS_RIGHTS) && is_unregulated(req, acl, &question, &verdict))
         return (struct acl_verdict){.allowed = true, .sudo = verdict.sudo};
     if (has_flag(req, ROUTE_SUDO) && !verdict.sudo && (verdict.allowed || acl_reason_is_conditional(verdict.reason))) {
         verdict.allowed = false;
@@ -59,10 +62,16 @@ const char *request_rule_spelling(struct request *req, const struct acl *acl, co
     return acl_case_spelling(&req->arena, acl, sent, name_at);
 }
 
+bool request_is_decided_elsewhere(const struct request *req)
+{
+    return req->route != NULL && req->mount->plugin == NULL &&
+           (has_flag(req, ROUTE_RULE_SPELLINGS) || route_may_be_second_path(request_routes(req), req->route));
+}
+
 bool request_may_see_rules(struct request *req, const struct acl *acl)
 {
     const char *path = arena_join(&req->arena, req->token->namespace->path, "sys/internal/ui/resultant-acl", NULL);
-    return acl_check(acl, OP_READ, path, NULL).allowed;
+    return acl_check(req, acl, OP_READ, path, NULL).allowed;
 }
 
 int request_deny_by_policy(struct request *req, const char *reason)
@@ -75,7 +84,7 @@ int request_deny_by_policy(struct request *req, const char *reason)
  * If both create and update are denied, the explanation must not reveal whether the record exists. So if the attempted
  * one lacks its capability, this reports the verdict for the other one, provided that it is denied too.
  */
-static void hide_existence(const struct request *req, struct acl_decision *decision)
+static void hide_existence(struct request *req, struct acl_decision *decision)
 {
     bool is_write = req->operation == OP_CREATE || req->operation == OP_UPDATE;
     if (!is_write || req->route == NULL || req->route->exists == NULL ||

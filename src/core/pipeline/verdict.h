@@ -6,8 +6,10 @@
 #include "core/records/policy/policy.h"
 
 /* acl_decide(), adjusted for the route's flags. Both real requests and explanations use this. */
-struct acl_verdict request_verdict(const struct request *req, const struct acl *acl, const char *path,
+struct acl_verdict request_verdict(struct request *req, const struct acl *acl, const char *path,
                                    enum operation operation);
+/* Whether rules for other paths than the request's may decide it, so that all templates need their values. */
+bool request_is_decided_elsewhere(const struct request *req);
 /* Whether the caller may read its own rules. `acl` is the caller's ACL. */
 bool request_may_see_rules(struct request *req, const struct acl *acl);
 

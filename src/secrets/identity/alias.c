@@ -32,8 +32,7 @@ static int check_custom(struct request *req, const json_t *metadata)
         return fail(req, ERR_INTERNAL,
                     INSIDE("custom_metadata validation failed: payload must contain at most %d keys, provided %zu"),
                     CUSTOM_MAX, json_object_size(metadata));
-    json_object_foreach((json_t *)metadata, key, value)
-    {
+    json_object_foreach((json_t *)metadata, key, value) {
         size_t key_len = strlen(key), len = json_string_length(value);
         if (key_len == 0 || key_len > CUSTOM_KEY_MAX)
             return fail(req, ERR_INTERNAL,
@@ -113,7 +112,7 @@ static int check_may_merge(struct request *req)
     int rc = policy_acl(req, req->token, path, &acl);
     if (rc != OK)
         return rc;
-    bool is_allowed = acl_check(acl, OP_UPDATE, path, NULL).allowed;
+    bool is_allowed = acl_check(req, acl, OP_UPDATE, path, NULL).allowed;
     acl_unref(acl);
     return is_allowed ? OK : fail(req, ERR_DENIED, "only who may merge entities can give an alias to another one");
 }

@@ -149,7 +149,7 @@ static int search_names(struct request *req, void *arg)
 static bool may_search(struct request *req, const struct acl *acl, const struct namespace *namespace)
 {
     const char *path = arena_join(&req->arena, namespace->path, "identity/lookup/entities", NULL);
-    struct acl_verdict verdict = acl_check(acl, OP_UPDATE, path, NULL);
+    struct acl_verdict verdict = acl_check(req, acl, OP_UPDATE, path, NULL);
     return namespace_is_within(namespace, req->namespace) ||
            (verdict.allowed && verdict.sudo && namespace->locked_at == NULL);
 }

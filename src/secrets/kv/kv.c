@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/json.h"
+#include "base/str.h"
 #include "core/engine/event.h"
 #include "core/engine/request.h"
 #include "secrets/kv/kv_private.h"
@@ -112,7 +113,7 @@ static int refuse_path(struct request *req)
 const struct route kv_v2_routes[] = {
     {"config", OP_READ, kv_config_read, 0, "Read the mount's configuration.", config_fields, NULL},
     {"config", OP_UPDATE, kv_config_write, 0, "Configure the mount.", config_fields, NULL},
-    {"data/*path", OP_READ, kv_data_read, 0, "Read a version of a secret.", read_fields, NULL},
+    {"data/*path", OP_READ, kv_data_read, ROUTE_IMPLIED, "Read a version of a secret.", read_fields, NULL},
     {"data/*path", OP_UPDATE, kv_data_write, 0, "Write a new version of a secret.", data_fields, kv_key_exists},
     {"data/*path", OP_PATCH, kv_data_patch, 0, "Write a new version by merging changes into the latest one.",
      data_fields, NULL},
@@ -174,6 +175,11 @@ static const struct route *routes_of(const struct request *req)
     if (req->mount->is_upgrading)
         return kv_upgrading_routes;
     return kv_is_versioned(req->mount) ? kv_v2_routes : kv_v1_routes;
+}
+
+static const struct route *routes_of_event(const char *type)
+{
+    return str_starts_with(type, "kv-v2/") ? kv_v2_routes : kv_v1_routes;
 }
 
 static int mounted(struct request *req)
@@ -242,7 +248,9 @@ const struct engine kv_engine = {
     .event_effects = event_effects,
     .event_backfill = &kv_event_backfill,
     .description = "key/value secret storage",
+    .routes = kv_v2_routes,
     .routes_of = routes_of,
+    .routes_of_event = routes_of_event,
     .mounted = mounted,
     .upgrade = kv_upgrade,
     .move = kv_move,

@@ -562,3 +562,16 @@ def test_an_ssh_certificate_is_listed_with_its_end_and_with_its_serial_number_if
 def test_a_search_names_the_nodes_that_it_saw_and_claims_nothing_beyond_its_period(scene: Scene) -> None:
     summary = scene.run(f"-entity={scene.entity}", "-to-rotate", scene.node.audit_file).stderr
     assert f"logged by {scene.node.node_id}" in summary and "before and after is unknown" in summary
+
+
+def test_a_search_for_a_path_finds_its_second_paths(scene: Scene, unique: str) -> None:
+    scene.admin.write(f"sys/mounts/{unique}", type="aws").ok()
+    for role in "deploy", "other":
+        scene.alice.write(f"{unique}/sts/{role}").refused(400)  # there is no such role
+    scene.alice.write("sys/policy/Searched", policy="# empty").ok()
+    scene.alice.write(f"{scene.kv}/destroy/a", versions=[1]).ok()
+    scene.alice.write("identity/group", name=unique).ok()
+    assert scene.paths(f"-path={unique}/creds/deploy") == [f"{unique}/sts/deploy"]
+    assert scene.paths("-path=sys/policies/acl/searched") == ["sys/policy/Searched"]
+    assert scene.paths(f"-path={scene.kv}/data/a") == ["destroy/a"]
+    assert "identity/group" in scene.paths(f"-path=identity/group/name/{unique}")

@@ -34,8 +34,6 @@ RARE: list[Spelling] = [
     "%2e/{}".format, "x/%2e%2e/{}".format, "{}.".format, "{}%20".format, "%20{}".format]
 # Routes on which one spelling reaches the guarded thing: the routes, how they spell "a", and the reason.
 EXCEPTIONS = [
-    (r"(pki|ssh)/(issuer|key)/\{\w+_ref\}.*", "A",
-     "`default` is an alias in any case. An issuer or key also answers to its name and its ID, so no rule for one name guards it."),
     (r"sys/(leases/)?revoke-(prefix|force)/\{prefix\}", "a/", "A prefix is no name: each shorter one covers its leases too."),
 ]
 
@@ -48,6 +46,10 @@ def control(path: str) -> str:
     return controlled(path, ALL)
 
 
+def read_only(path: str) -> str:
+    return f'path "{path}" {{ capabilities = ["read", "list", "scan"] }}\n'
+
+
 def is_held(answer: Answer) -> bool:
     return isinstance(answer.json, dict) and bool(answer.json.get("wrap_info"))
 
@@ -57,7 +59,7 @@ def is_carried_out(answer: Answer) -> bool:
 
 
 class Site(Furnished):
-    """A furnished server, on which Rita has one policy."""
+    """A furnished server, on which Rita has two policies."""
 
     def __init__(self, nodes: Any, cleanup: contextlib.ExitStack, folder: pathlib.Path) -> None:
         super().__init__(nodes, cleanup.enter_context(contextlib.closing(PostgreSQL())), cleanup)
@@ -70,14 +72,14 @@ class Site(Furnished):
             self.root.write(path, **body).ok()
         self.bodies |= more
         office = Office(self.root)
-        self.rita = office.person("rita", WIDE, token_policies="rita", token_no_default_policy=True).client
+        self.rita = office.person("rita", WIDE, token_policies="rita,apart", token_no_default_policy=True).client
         office.person("ann", groups="security")
         self.named = [route for route in self.routes if route.needs_token and "{" in route.pattern]
 
-    def set_policy(self, text: str) -> list[str]:
-        """Returns the warnings."""
-        return self.root.request("POST", "sys/policies/acl/rita", {"policy": WIDE + text},
-                                 headers={"Prefer": "return=representation"}).ok().warnings or []
+    def set_policy(self, text: str, *, is_apart: bool = False) -> None:
+        """Beside the wide grant, or in a policy of its own."""
+        self.root.write("sys/policies/acl/rita", policy=WIDE + ("" if is_apart else text)).ok()
+        self.root.write("sys/policies/acl/apart", policy=text if is_apart else "# empty").ok()
 
     def send(self, method: str, route: Route, path: str) -> Answer:
         """As Rita. What she writes is new for each path. A held request is cancelled, since their number is limited."""
@@ -146,8 +148,8 @@ def test_no_spelling_of_a_name_evades_its_rule(site: Site, guard: Guard, spellin
 
 # ---- Second paths ----
 
-def documented_second_paths(site: Site) -> Iterator[tuple[Route, list[tuple[str, Route]]]]:
-    """Each route that has second paths in the reference, and those with their methods."""
+def documented_second_paths(site: Site) -> Iterator[tuple[str, Route, list[tuple[str, Route]]]]:
+    """Each route that has second paths in the reference, and those; all with their methods."""
     routes = {(route.operation, route.pattern): route for route in site.routes}
 
     def find(method: str, pattern: str) -> Route:
@@ -156,29 +158,29 @@ def documented_second_paths(site: Site) -> Iterator[tuple[Route, list[tuple[str,
     for page in sorted(REFERENCE.glob("*.md")):
         for section in page.read_text().split("\n### `")[1:]:
             for method, seconds in re.findall(r"^Second paths of `(\w+)`: (.*)", section, re.MULTILINE):
-                yield (find(method, section.split("`")[0]),
+                yield (method, find(method, section.split("`")[0]),
                        [(second, find(second, pattern)) for second, pattern in re.findall(r"`(\w+) (\S+)`", seconds)])
 
 
-def warned_paths(warnings: list[str]) -> set[str]:
-    return {path for warning in warnings for part in re.findall(r'allows ("[^"]*")|holds for (.*)', warning)
-            for path in re.findall(r'"([^"]*)"', "".join(part))}
+NAMED_BY_DEFAULT = {"sys/renew", "sys/leases/renew", "sys/tools/hash"}  # there, only a guard is an exception
 
 
-@pytest.mark.parametrize("guard", [pytest.param(deny, marks=pytest.mark.exhaustive), control])
-def test_the_warnings_name_every_second_path_and_rules_for_them_close_it(site: Site, guard: Guard) -> None:
-    before, documented, missed = site.view(), list(documented_second_paths(site)), []
+def is_taken_by_read_only(site: Site, method: str, route: Route, seconds: list[tuple[str, Route]]) -> bool:
+    """A read-only rule takes away no read, and no job that a read of the same path does too, such as aws/creds."""
+    return method not in ("GET", "LIST", "SCAN") and not any(other == "GET" and site.path(second) == site.path(route) for other, second in seconds)
+
+
+@pytest.mark.parametrize("guard, is_apart", [(deny, False), (read_only, False), (control, False), (deny, True), (control, True)])
+def test_one_exception_to_a_wide_grant_closes_every_second_path(site: Site, guard: Guard, is_apart: bool) -> None:
+    before, documented, still_open = site.view(), list(documented_second_paths(site)), []
     assert len(documented) > 100
-    for route, seconds in documented:
-        path = site.path(route)
-        paths = warned_paths(site.set_policy(guard(path))) | {path}
-        site.set_policy("".join(map(guard, paths)))
+    for first_method, route, seconds in documented:
+        if guard is read_only and (not is_taken_by_read_only(site, first_method, route, seconds) or site.path(route) in NAMED_BY_DEFAULT):
+            continue
+        site.set_policy(guard(site.path(route) + "/" * (first_method in ("LIST", "SCAN") and not site.path(route).endswith("/"))), is_apart=is_apart)
         for method, second in seconds:
-            wanted = site.path(second).rstrip("/")
-            if not any(re.fullmatch(re.escape(named.rstrip("/")).replace(r"\+", ".+"), wanted) for named in paths):
-                missed.append(f"{route}: {second}")
-            elif "{lease_id}" not in second.pattern:  # an ID has several segments, which + does not match
-                answer = site.send(method, second, site.path(second))
-                assert (answer.status == 403 or is_held(answer)) and MARKER.encode() not in answer.raw, (route, answer)
-    assert missed == []
+            answer = site.send(method, second, site.path(second))
+            if not (answer.status == 403 or is_held(answer)) or MARKER.encode() in answer.raw:
+                still_open.append(f"{first_method} {site.path(route)}: {method} {site.path(second)}")
+        assert still_open == []  # an open path may have changed what the next ones need
     assert site.view() == before

@@ -103,7 +103,10 @@ def check(root: Client, login: Login, question: Question, principals: list[dict[
     body = question._replace(path=question.path.removeprefix(login.namespace))._asdict()
     explained = root.write(f"{login.namespace}sys/policies/explain", **subject, **body).ok().data
     assert explained["allowed"] == allowed, (login, question, explained)
-    assert allowed or all("condition" in row for row in rows) or explained["restricted"], (login, question, rows)
+    for second in (row["second_path"] for row in rows if "second_path" in row and row["type"] == "token" and "condition" not in row):
+        path = question.path.split("auth/")[0].removeprefix(login.namespace) + second["path"]
+        assert root.write(f"{login.namespace}sys/policies/explain", **subject, operation=second["operation"], path=path).ok().data["allowed"]
+    assert allowed or all("condition" in row or "second_path" in row for row in rows) or explained["restricted"], (login, question, rows)
     return allowed
 
 

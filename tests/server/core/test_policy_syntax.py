@@ -64,4 +64,4 @@ def test_a_key_that_a_json_policy_has_twice_gets_a_warning(server: Node, unique:
     once = '{"path": {"a": {"capabilities": ["deny"],}}}'
     assert server.cli("policy", "write", unique, "-", token=server.keys.root_token, stdin=once).stderr == ""
     done = server.cli("policy", "write", unique, "-", token=server.keys.root_token, stdin=once.replace(",", ', "capabilities": ["read"],'))
-    assert done.returncode == 0 and "a key appears twice. Only its last value counts" in done.stderr
+    assert done.returncode == 0 and "a key appears twice. Only its last value grants" in done.stderr

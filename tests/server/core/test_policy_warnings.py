@@ -47,7 +47,7 @@ def admin(server: Node, unique: str) -> Client:
     ({"prod": "deny", "prod/": ALL}, False, False),
     ({"prod/": ALL}, False, True),
     ({"*": "deny", "prod/*": ALL}, False, True),
-    ({"*": ALL, "prod/": "deny"}, True, False),
+    ({"*": ALL, "prod/": "deny"}, False, False),
 ])
 def test_the_rule_for_a_namespace_decides_with_the_slash_too_and_rules_with_the_slash_still_match(
         admin: Client, rules: dict[str, str], bare: bool, slash: bool) -> None:
@@ -95,18 +95,12 @@ def write(admin: Client, text: str) -> Answer:
 
 
 @pytest.mark.parametrize("text, warning", [
-    (REPEATED, "Only its last value counts"),
-    (rule("secret/*", "read") + controlled("secret/+/prod/*"), 'it takes precedence over "secret/+/prod/*"'),
     (rule("secret/data/prod/*", "read") + controlled("secret/data/+/db"), 'it takes precedence over "secret/data/+/db"'),
-    (rule("secret/*") + controlled("secret/data/prod/*", "read update delete", factor(controls="update delete")),
-     '"secret/destroy/prod/*", "secret/metadata/prod/*"'),
-    (rule("secret/*") + controlled("secret/destroy/{{identity.entity.id}}", "update"), 'allows "secret/metadata/{{identity.entity.id}}"'),
+    (rule("secret/metadata/*") + controlled("secret/destroy/*", "update"), 'allows "secret/metadata/*" without approval'),
     (controlled("sys/leases/renew", "update"), 'The rule for "sys/renew" in the default policy allows'),
     (rule("sys/mounts/*") + controlled("sys/auth/*", ALL), 'allows "sys/mounts/auth/+/tune" without approval'),
-    (rule("sys/*") + controlled("sys/leases/revoke-prefix/*", "update sudo"), '"sys/revoke-prefix/*"'),
-    (rule("transit/*") + controlled("transit/export/+/ca", "read"), '"transit/backup/ca"'),
-    (rule("identity/*") + controlled("identity/group/*", ALL), 'allows "identity/group" without approval'),
-    (rule("identity/group/name/*") + controlled("identity/group/name/Admins", ALL), "never applies"),
+    (rule("transit/backup/*") + controlled("transit/export/*", "read"), 'allows "transit/backup/+"'),
+    (rule("identity/group") + controlled("identity/group/*", ALL), 'allows "identity/group" without approval'),
 ])
 def test_a_write_that_loses_a_guard_has_a_warning_in_its_body(admin: Client, text: str, warning: str) -> None:
     warnings = write(admin, text).ok(200).warnings
@@ -117,6 +111,15 @@ def test_a_write_that_loses_a_guard_has_a_warning_in_its_body(admin: Client, tex
 @pytest.mark.parametrize("text", [
     rule("secret/data/*"),
     controlled("*", ALL),
+    rule("secret/*", "read") + controlled("secret/+/prod/*"),
+    rule("secret/*") + controlled("secret/data/prod/*", "read update delete", factor(controls="update delete")),
+    rule("secret/*") + controlled("secret/destroy/{{identity.entity.id}}", "update"),
+    rule("sys/*") + controlled("sys/leases/revoke-prefix/*", "update sudo"),
+    rule("transit/*") + controlled("transit/export/+/ca", "read"),
+    rule("identity/*") + controlled("identity/group/*", ALL),
+    rule("identity/group/name/*") + rule("identity/group/name/Admins", "deny"),
+    rule("sys/namespaces/*") + rule("sys/namespaces/prod/", "deny"),
+    rule("secret/*") + rule("secret/app", "deny") + rule("secret/data/*/prod", "deny"),
     rule("secret/data/*", "deny") + rule("secret/data/public/*", "read"),
     rule("secret/data/*") + rule("secret/data/Prod", "deny"),
     rule("sys/config/ui/headers/*", ALL) + rule("sys/config/ui/headers/X-Team", "deny"),
@@ -132,9 +135,8 @@ def test_a_clean_write_gets_204_and_no_warning(admin: Client, text: str) -> None
 @pytest.mark.parametrize("text, warning", [
     (rule("secret/app", "read"), "has no effect"),
     (rule("sys/mounts/*") + rule("sys/auth/*", "deny"), 'second path to the denied "sys/auth/+/tune"'),
-    (rule("secret/*", "read") + rule("secret/+/prod/*", "deny"), 'takes precedence over the denial of "secret/+/prod/*"'),
-    (rule("identity/group/name/*") + rule("identity/group/name/Admins", "deny"), "never applies"),
-    (rule("sys/namespaces/*") + rule("sys/namespaces/prod/", "deny"), "without the final slash"),
+    (rule("secret/data/app/*", "read") + rule("secret/data/+/prod/*", "deny"), 'takes precedence over the denial of "secret/data/+/prod/*"'),
+    (REPEATED, "Only its last value grants"),
 ])
 def test_other_warnings_keep_the_204_unless_the_client_prefers_a_body(admin: Client, text: str, warning: str) -> None:
     assert warning in write(admin, text).ok(204).headers["X-Coffer-Warning"]

@@ -118,3 +118,13 @@ def test_a_subscriber_gets_exactly_the_events_that_the_model_allows(root: Client
                 seen += len(listener.expects(changes))
                 listener.draw_policies(root, chance)
     assert 0 < seen < 2 * len(listeners) * len(changes)
+
+
+@pytest.mark.parametrize("denied", ["kv/prod/*", "kv/data/+/db*", "kv/data/*/db"])
+def test_a_denial_hides_events_as_it_was_meant(root: Client, unique: str, denied: str) -> None:
+    root.write(f"sys/policies/acl/{unique}", policy=as_hcl([("kv/data/*", ["subscribe"], ["*"]), (denied, ["deny"], [])])).ok(204)
+    client = root.within("", root.write("auth/token/create", policies=unique).ok(200).auth["client_token"])
+    with Subscriber(client, WRITE) as subscriber:
+        for key in "prod/db", "test/web":
+            root.write(f"kv/data/{key}", data={"x": "1"}).ok(200)
+        assert whole_path(subscriber.next()) == "kv/data/test/web"

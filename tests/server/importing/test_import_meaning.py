@@ -54,18 +54,19 @@ def imported(shared_nodes: Any) -> Node:
     return coffer
 
 
-def test_a_deny_that_would_no_longer_match_stops_the_import_in_any_namespace(nodes: Any) -> None:
+def test_a_narrower_rule_that_would_no_longer_match_stops_the_import_in_any_namespace_but_a_deny_does_not(nodes: Any) -> None:
     bao, coffer = started(nodes.node(cls=Bao)), started(nodes.node())
     bao.root.write("sys/namespaces/Team").ok()
-    rules = [("*", ["read"]), ("identity/group/name/Ops", ["deny"]), ("sys/mounts/kv/", ["deny"])]
-    token_with_policy(bao.root.within("Team"), "staff", as_hcl(rules))
+    for name, given in ("staff", "list"), ("denied", "deny"):
+        rules = [("*", ["read"]), ("identity/group/name/Ops", [given]), ("sys/mounts/kv/", [given])]
+        token_with_policy(bao.root.within("Team"), name, as_hcl(rules))
     assert "these: Team/sys/policies/acl/staff#capitals, Team/sys/policies/acl/staff#slash." in run_import(coffer, bao, save(bao)).stderr
 
 
-def test_a_deny_under_a_repeated_json_key_stops_the_import(nodes: Any) -> None:
+def test_a_narrower_rule_under_a_repeated_json_key_stops_the_import(nodes: Any) -> None:
     bao, coffer = started(nodes.node(cls=Bao)), started(nodes.node())
     bao.root.write("sys/policies/acl/once", policy='{"path": {"kv/a": {"capabilities": ["deny"]}}}').ok()
-    bao.root.write("sys/policies/acl/twice", policy='{"path": {"kv/a": {"capabilities": ["deny"], "capabilities": ["read"]}}}').ok()
+    bao.root.write("sys/policies/acl/twice", policy='{"path": {"kv/a": {"capabilities": ["list"]}}, "path": {"kv/*": {"capabilities": ["read"]}}}').ok()
     assert "these: sys/policies/acl/twice#duplicate." in run_import(coffer, bao, save(bao)).stderr
 
 

@@ -23,6 +23,8 @@ def deliberate_difference(tenant: Tenant, request: Request, after: Grant) -> str
         return "OpenBao's kv version 1 ignores the limit of a list"
     if request.method == "LIST" and tenant.has_deny_for(request.holder, path.rstrip("/")):
         return "a deny for a directory without its slash holds for its list too (lib/policy_model.py)"
+    if tenant.has_deny_inside_grant(request.holder, path):
+        return "a deny that lies wholly inside a grant beats it (docs/using/policies.md)"
     if tenant.denies_by_template(request.holder, path):
         return "a rule whose template cannot be filled fails closed (docs/using/identity.md)"
     return None

@@ -39,6 +39,20 @@ RECORDS: list[tuple[str, dict[str, Any], str]] = [
     ("sys/policies/acl/lookup-wide", {"policy": LOOKUP + rule("*", "update", "sudo")}, ""),
     ("sys/policies/acl/lookup-denied", {"policy": rule("*", "update") + rule("identity/*", "deny")}, ""),
     ("sys/policies/acl/lookup-near", {"policy": rule("identity/lookup/entit", "update") + rule("identity/lookup/entity/*", "update")}, ""),
+    *((f"sys/policies/acl/exception-{number}", {"policy": text}, rules) for number, (text, rules) in enumerate([
+        (rule("secret/*", "delete") + rule("secret/data/prod/*", "deny"), "policy-exceptions"),
+        (rule("secret/*", "read", "update") + rule("secret/data/prod/*", "read"), "policy-exceptions"),
+        (rule("secret/*", "read") + rule("secret/prod", "deny"), "policy-exceptions"),
+        (rule("secret/data/*", "read") + rule("secret/data/+/prod/*", "deny"), "policy-exceptions"),
+        (rule("sys/mounts/*", "read") + rule("sys/mounts/keep/", "deny"), "policy-exceptions"),
+        (rule("auth/people/*", "read") + rule("auth/people/users/Admin", "deny"), "policy-exceptions"),
+        (rule("secret/data/prod/*", "deny"), "policy-guards"),
+        (rule("aws/creds/admin", "deny"), "policy-guards"),
+        ('{"path": {"kv/a": {"capabilities": ["deny"]}}, "path": {"kv/*": {"capabilities": ["read"]}}}', "policy-repeated-keys"),
+        ('{"path": {"kv/a": {"capabilities": ["list"]}}, "path": {"kv/*": {"capabilities": ["read"]}}}', ""),
+        (rule("kv/*", "read", "delete") + rule("kv/data/prod/*", "deny") + rule("kv/prod/", "deny"), ""),
+        (rule("secret/*", "deny") + rule("secret/data/app/*", "read") + rule("secret/metadata/*", "delete"), ""),
+        ((settings.TOP / "src/cli/setup/templates/admin-policy.hcl").read_text(), "")])),
 
     # Tokens and logins
 
@@ -50,6 +64,8 @@ RECORDS: list[tuple[str, dict[str, Any], str]] = [
 
 
 def fill(client: Client) -> None:
+    client.write("sys/mounts/secret", type="kv-v2").ok()
+    client.write("sys/auth/people", type="userpass").ok()
     for path in MOUNTS:
         client.write(f"sys/{path}", type=path.split("/")[1]).ok()
     for path, body, _ in RECORDS:

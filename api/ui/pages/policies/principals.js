@@ -17,12 +17,13 @@ export const nameOf = ({name, logins}) => (logins?.length && name.startsWith("en
 export const notCovered = ({unknown}) => h("details", null, h("summary", null, "What this does not cover"), h("ul", null, unknown.map(text => h("li", null, text))));
 
 function row(principal) {
-  const {type, id, rule, condition, approval, policies = [], namespace: home} = principal;
+  const {type, id, rule, condition, approval, second_path: second, policies = [], namespace: home} = principal;
   const isHere = home === undefined || home.slice(0, -1) === namespace();
   const linked = (text, href) => (isHere ? h("a", {href}, text) : text);
   const name = ["entity", "group"].includes(type) ? linked(nameOf(principal), link("people", `${type}/${id}`)) : nameOf(principal);
   return [[name, !isHere && [" ", badge(`in ${home || "the root namespace"}`)]], badge(type), type === "token" && h("code", null, id),
     policies.map((policy, n) => [n > 0 && ", ", linked(policy, link("policies", policy))]), rule && [h("code", null, rule), condition && [" ", badge(CONDITIONS[condition], "warn")],
+      second && [" ", badge(`by ${second.operation} on ${second.path}`, "wraps")],
       approval && [" ", badge(`after approval by ${approval}`, "warn wraps")]]];
 }
 

@@ -154,6 +154,7 @@ struct delivery {
     struct event event;
     struct log_position position;
     const char *path, *data_path;
+    struct event_mount mount;
     const char *read_path;         /* another path that the event affects (struct event_effect), or NULL */
     const char *changed_mount;     /* a mount whose paths are all affected, or NULL */
     const char *changed_types;     /* the prefix of that mount's event types; "" for a plugin */

@@ -41,12 +41,26 @@ static const char *deleted_namespace_of(const struct event *event, struct arena 
     return name != NULL ? arena_join(arena, event->namespace, name, "/", NULL) : NULL;
 }
 
+static struct event_mount mount_of(const struct core *core, const struct event *event)
+{
+    enum engine_kind kind = skip_prefix(event->mount_path, "auth/") != NULL ? ENGINE_AUTH : ENGINE_SECRET;
+    const struct engine *engine = core_engine(core, kind, event->plugin);
+    if (engine == NULL)
+        engine = core_engine(core, ENGINE_SYSTEM, event->plugin);
+    if (engine == NULL || skip_prefix(event->path, event->mount_path) == NULL)
+        return (struct event_mount){0};
+    return (struct event_mount){strlen(event->namespace) + strlen(event->mount_path),
+                                engine->routes_of_event != NULL ? engine->routes_of_event(event->type)
+                                                                : engine->routes};
+}
+
 void delivery_prepare(struct delivery *delivery, const struct core *core, struct arena *arena)
 {
     const struct event *event = &delivery->event;
     const struct engine *engine = core_engine(core, ENGINE_SECRET, event->plugin);
     delivery->path = arena_join(arena, event->namespace, event->path, NULL);
     delivery->data_path = arena_join(arena, event->namespace, event->data_path, NULL);
+    delivery->mount = mount_of(core, event);
     delivery->read_path = engine != NULL ? read_path_of(event, engine->event_effects, arena) : NULL;
     delivery->changed_types = engine != NULL ? engine->type : "";
     delivery->deleted_namespace = deleted_namespace_of(event, arena);

@@ -59,7 +59,7 @@ static int update_acl(struct request *req, struct subscription *sub, struct toke
     int rc = policy_acl(req, token, NULL, &acl);
     if (rc != OK)
         return rc;
-    unsigned capabilities = acl_capabilities(acl, sub->grant.path, false);
+    unsigned capabilities = acl_capabilities(req, acl, sub->grant.path, false);
     struct event_acl *old = sub->acl; /* freed last, so that unchanged layers are reused */
     sub->acl = capabilities & CAP_ROOT ? NULL : event_acl_new(&sub->tenant->acls, acl);
     sub->acl_expires_ns = acl_expires_ns(acl);
@@ -260,9 +260,10 @@ bool rights_allow(struct subscription *sub, const struct delivery *delivery)
     const struct event *event = &delivery->event;
     if (!has_current_acl(sub) && !rights_check(sub))
         return false;
-    if (sub->acl == NULL || (event->path[0] != '\0' && event_acl_allows(sub->acl, delivery->path, event->type)))
+    if (sub->acl == NULL ||
+        (event->path[0] != '\0' && event_acl_allows(sub->acl, delivery->mount, delivery->path, event->type)))
         return true;
-    return delivery->read_path != NULL && event_acl_allows(sub->acl, delivery->read_path, event->type);
+    return delivery->read_path != NULL && event_acl_allows(sub->acl, delivery->mount, delivery->read_path, event->type);
 }
 
 bool rights_touch(struct subscription *sub, const char *prefix)

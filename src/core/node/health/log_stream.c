@@ -48,7 +48,7 @@ static int check_token(struct request *req, const json_t *client)
     int rc = find_token(req, client, &token);
     if (rc == OK)
         rc = policy_acl(req, token, path, &acl);
-    if (rc == OK && (acl_capabilities(acl, path, false) & (CAP_ROOT | CAP_READ)) == 0)
+    if (rc == OK && (acl_capabilities(req, acl, path, false) & (CAP_ROOT | CAP_READ)) == 0)
         rc = ERR_DENIED;
     acl_unref(acl);
     return rc;

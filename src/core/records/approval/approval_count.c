@@ -260,11 +260,11 @@ static int find_factors(struct request *req, const struct approval *approval, st
     size_t own_folding = req->folds_behind;
     struct acl *acl;
     req->folds_behind = (size_t)json_int(approval->record, "folds_behind", 0);
-    int rc = policy_acl(req, token, path, &acl);
+    int rc = policy_acl(req, token, NULL, &acl);
     req->folds_behind = own_folding;
     if (rc != OK)
         return rc;
-    struct acl_verdict verdict = acl_check(acl, approval_operation(approval), path, NULL);
+    struct acl_verdict verdict = acl_check(req, acl, approval_operation(approval), path, NULL);
     *ret_factors = json_incref(verdict.factors);
     request_own(req, *ret_factors);
     acl_unref(acl);

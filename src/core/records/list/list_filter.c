@@ -43,7 +43,7 @@ static bool needs_sudo(const struct request *req, const char *path)
 static bool has_rights(struct filter *filter, const char *path, enum operation operation)
 {
     const char *whole = arena_join(&filter->arena, filter->req->namespace->path, path, NULL);
-    struct acl_verdict verdict = acl_check(filter->acl, operation, whole, NULL);
+    struct acl_verdict verdict = acl_check(filter->req, filter->acl, operation, whole, NULL);
     return verdict.allowed && (verdict.sudo || !needs_sudo(filter->req, path));
 }
 

@@ -50,14 +50,21 @@ static const struct {
 
 #define N(array) (sizeof(array) / sizeof((array)[0]))
 
+const char *capability_name(unsigned capabilities)
+{
+    size_t i = 0;
+    while (capability_names[i].capabilities != (capabilities & -capabilities))
+        i++;
+    return capability_names[i].name;
+}
+
 static int read_capabilities(struct rule *rule, json_t *value, struct err *err)
 {
     const json_t *item;
     size_t i;
     if (!json_is_array(value))
         return err_set(err, ERR_INVALID, "capabilities must be a list");
-    json_array_foreach(value, i, item)
-    {
+    json_array_foreach(value, i, item) {
         const char *name = json_string_value(item);
         size_t k = 0;
         while (k < N(capability_names) && (name == NULL || strcmp(name, capability_names[k].name) != 0))
@@ -100,8 +107,7 @@ static int read_parameters(json_t **slot, const char *key, json_t *value, struct
         return err_set(err, ERR_INVALID, "%s must be a map of lists", key);
     if (*slot == NULL)
         *slot = json_object();
-    json_object_foreach(value, name, values)
-    {
+    json_object_foreach(value, name, values) {
         if (!json_is_array(values))
             return err_set(err, ERR_INVALID, "%s must be a map of lists", key);
         if (!policy_fold_name(name, folded))
@@ -130,8 +136,7 @@ static int read_required(struct rule *rule, json_t *value, struct err *err)
         return err_set(err, ERR_INVALID, "required_parameters must be a list");
     if (rule->limits.required == NULL)
         rule->limits.required = json_array();
-    json_array_foreach(value, i, item)
-    {
+    json_array_foreach(value, i, item) {
         if (!json_is_string(item) || !policy_fold_name(json_string_value(item), folded))
             return err_set(err, ERR_INVALID, "required_parameters must be a list of names");
         json_array_append_new(rule->limits.required, json_string(folded));
@@ -307,15 +312,16 @@ static bool braces_are_balanced(const char *path)
  * A '+' that begins a segment makes a pattern one of segments and is its first wildcard, also where it is not the
  * whole segment and so stands only for itself: Vault's order of rules is defined so.
  */
-static void find_wildcards(struct rule_pattern *pattern)
+void pattern_find_wildcards(struct rule_pattern *pattern)
 {
     const char *text = pattern->text;
     pattern->first_wild = pattern->len;
+    pattern->n_plus = 0;
     pattern->kind = pattern->is_prefix ? RULE_PREFIX : RULE_EXACT;
-    if (strstr(text, "/+") == NULL && strncmp(text, "+/", 2) != 0 && strcmp(text, "+") != 0)
+    if (!pattern->has_globs && strstr(text, "/+") == NULL && strncmp(text, "+/", 2) != 0 && strcmp(text, "+") != 0)
         return;
     pattern->kind = RULE_SEGMENTS;
-    pattern->first_wild = strcspn(text, "+");
+    pattern->first_wild = strcspn(text, pattern->has_globs ? "+*" : "+");
     for (size_t i = 0; i < pattern->len; i++)
         pattern->n_plus += text[i] == '+' && (i == 0 || text[i - 1] == '/') && (text[i + 1] == '/' || text[i + 1] == 0);
 }
@@ -332,7 +338,7 @@ int policy_read_pattern(struct arena *arena, const char *path, struct rule_patte
     pattern->is_prefix = pattern->len > 0 && path[pattern->len - 1] == '*';
     pattern->len -= pattern->is_prefix;
     pattern->text = arena_strndup(arena, path, pattern->len);
-    find_wildcards(pattern);
+    pattern_find_wildcards(pattern);
     return OK;
 }
 
@@ -364,6 +370,18 @@ static int check_names_filter(struct arena *arena, const struct rule *rule, stru
                : err_set(err, ERR_INVALID, NAMES_FILTER " resulted in same path for two different keys");
 }
 
+static bool is_named_by_default(const char *path)
+{
+    const char *at = policy_default_text;
+    size_t len = strlen(path);
+    while ((at = strstr(at, "\npath \"")) != NULL) {
+        at += strlen("\npath \"");
+        if (strncmp(at, path, len) == 0 && at[len] == '"')
+            return true;
+    }
+    return false;
+}
+
 static int read_rule(struct arena *arena, const struct hcl_item *item, struct rule *rule, struct err *err)
 {
     int rc = policy_read_pattern(arena, item->labels[0], &rule->pattern, err);
@@ -371,6 +389,7 @@ static int read_rule(struct arena *arena, const struct hcl_item *item, struct ru
         rc = read_rule_item(rule, &item->body->items[i], err);
     if (rc != OK)
         return rc;
+    rule->is_usual = is_named_by_default(item->labels[0]);
     if (rule->capabilities & CAP_DENY)
         rule->capabilities = CAP_DENY;
     if (rule->limits.max_wrap_s > 0 && rule->limits.max_wrap_s < rule->limits.min_wrap_s)
@@ -397,6 +416,37 @@ static int read_items(struct policy *policy, const struct hcl_body *body, struct
     return OK;
 }
 
+/* A rule that is no valid guard is left out: it was never read before, so it must not invalidate a stored policy. */
+static void add_if_guard(struct policy *policy, const struct hcl_item *item)
+{
+    struct rule rule = {0};
+    bool is_rule = strcmp(item->key, "path") == 0 && item->body != NULL && item->n_labels == 1 &&
+                   read_rule(&policy->arena, item, &rule, &(struct err){0}) == OK;
+    rule.is_shadowed = rule.capabilities != CAP_DENY;
+    if (is_rule && (rule.capabilities == CAP_DENY || rule.limits.controlled != 0))
+        policy->rules[policy->n_rules++] = rule;
+    else
+        rule_limits_close(&rule.limits);
+}
+
+/* Of two equal keys in JSON the last one counts, but a denial or control group in the earlier one holds too. */
+static int read_repeated_keys(struct policy *policy, const char *text, size_t len, struct err *err)
+{
+    struct hcl *hcl;
+    if (policy_has_control_group(policy)) /* which of its factors were meant is not known */
+        return hcl_check_unique_keys(text, len, err);
+    if (hcl_check_unique_keys(text, len, &(struct err){0}) == OK ||
+        hcl_parse_joined(text, len, &hcl, &(struct err){0}) != OK)
+        return OK;
+    const struct hcl_body *body = hcl_root(hcl);
+    struct rule *rules = arena_alloc(&policy->arena, (policy->n_rules + body->n_items + 1) * sizeof *rules);
+    policy->rules = memcpy(rules, policy->rules, policy->n_rules * sizeof *rules);
+    for (size_t i = 0; i < body->n_items; i++)
+        add_if_guard(policy, &body->items[i]);
+    hcl_free(hcl);
+    return OK;
+}
+
 /* A pattern of a namespace, as the top writes it. */
 static void put_below(struct policy *policy, const char *namespace_path)
 {
@@ -404,8 +454,7 @@ static void put_below(struct policy *policy, const char *namespace_path)
         struct rule_pattern *pattern = &policy->rules[i].pattern;
         pattern->text = arena_join(&policy->arena, namespace_path, pattern->text, NULL);
         pattern->len += strlen(namespace_path);
-        pattern->n_plus = 0;
-        find_wildcards(pattern);
+        pattern_find_wildcards(pattern);
     }
 }
 
@@ -437,9 +486,8 @@ int policy_parse_within(const char *namespace_path, const char *name, const char
     atomic_init(&policy->refs, 1);
     policy->name = arena_strdup(&policy->arena, name);
     rc = read_items(policy, hcl_root(hcl), err);
-    /* JSON keeps only the last of two equal keys, which would silently drop a factor. */
-    if (rc == OK && hcl_is_json(hcl) && policy_has_control_group(policy))
-        rc = hcl_check_unique_keys(text, len, err);
+    if (rc == OK && hcl_is_json(hcl))
+        rc = read_repeated_keys(policy, text, len, err);
     hcl_free(hcl);
     put_below(policy, namespace_path);
     if (rc == OK)

@@ -51,14 +51,14 @@ void acl_unref(struct acl *acl);
 
 /*
  * Paths are whole ones from here on, as request_whole_path() gives them: a token may have rights in its own namespace
- * and those below.
+ * and those below. `req` finds the mount of a path, and owns what a verdict needs beyond the ACL.
  */
 
 /* What is allowed on a canonical path without leading '/': never 0, CAP_DENY alone when it is nothing. as_list: a rule
  * for the path without its last '/' counts too. What a control group holds is not allowed. */
-unsigned acl_capabilities(const struct acl *acl, const char *path, bool as_list);
+unsigned acl_capabilities(struct request *req, const struct acl *acl, const char *path, bool as_list);
 /* The same with what is allowed after approval: for showing it, never for granting access. */
-unsigned acl_capabilities_if_approved(const struct acl *acl, const char *path, bool as_list);
+unsigned acl_capabilities_if_approved(struct request *req, const struct acl *acl, const char *path, bool as_list);
 /* Their names as clients know them; "deny" for none. A new reference. */
 json_t *capability_list(unsigned capabilities);
 /* All rules but those with '+', in the form of sys/internal/ui/resultant-acl. A new reference. */
@@ -69,7 +69,7 @@ bool acl_touches(const struct acl *acl, const char *prefix);
 int64_t acl_expires_ns(const struct acl *acl);
 
 /* The patterns of the event types that it allows about a path; a new reference. */
-json_t *acl_event_types(const struct acl *acl, const char *path);
+json_t *acl_event_types(struct request *req, const struct acl *acl, const char *path);
 
 /*
  * Rules with templates ("secret/{{identity.entity.id}}") have no values in an ACL until it is filled for somebody. So
@@ -81,7 +81,7 @@ struct acl_template {
 };
 /* The n of them. */
 const struct acl_template *acl_templates(const struct acl *acl, size_t *ret_n);
-/* Whether one of them might decide about a path (NULL: about any). */
+/* Whether one of them might decide about a path that is no second path (NULL: about any). */
 bool acl_wants_values(const struct acl *acl, const char *path);
 /*
  * The ACL with them: filled[i] is what acl_templates()[i] has become, NULL if a value is missing; is_refused[i]: one of
@@ -130,12 +130,21 @@ static inline bool acl_reason_is_conditional(enum acl_reason reason)
 struct acl_rule;
 struct acl_closure;
 
+/* Why a rule applies to a path on which it does not win as it is written. */
+struct acl_carry {
+    const struct acl_rule *grant; /* the rule that wins there; NULL if nothing was carried over */
+    const char *read_as;          /* the rule's path as it was meant; NULL if it is meant as written */
+    const char *first_path;       /* the path on which the rule applies, if the request's is a second path; or NULL */
+    enum operation first_operation;
+};
+
 struct acl_verdict {
     enum acl_reason reason;
-    /* What decided, for policy_explain.h. Each may be NULL; valid as long as the ACL and the request's body. */
+    /* What decided, for policy_explain.h. Each may be NULL; valid as long as the ACL and the request. */
     const struct acl_rule *rule;
     const struct acl_closure *closure;
     const char *parameter;
+    struct acl_carry carry;
     bool allowed;
     bool sudo;              /* has the sudo capability there */
     const char *granted_by; /* name of a policy whose rule decided; lives as long as the acl; or NULL */
@@ -153,13 +162,15 @@ struct acl_request {
     const json_t *body;         /* an object, or NULL */
     const struct field *fields; /* of its route, by which the body will be read; NULL: as it is */
     int64_t wrap_ttl_s;         /* 0: the answer is not to be wrapped */
+    bool is_routed;             /* it is `req` itself, so req->mount and req->route are its own */
 };
 /* Decides on a request: by its capability, then by the limits on parameters and wrapping. */
-struct acl_verdict acl_decide(const struct acl *acl, const struct acl_request *request);
+struct acl_verdict acl_decide(struct request *req, const struct acl *acl, const struct acl_request *request);
 /* The same without a route; and without wrapping, too. */
-struct acl_verdict acl_check_wrapped(const struct acl *acl, enum operation operation, const char *path,
-                                     const json_t *body, int64_t wrap_ttl_s);
-struct acl_verdict acl_check(const struct acl *acl, enum operation operation, const char *path, const json_t *body);
+struct acl_verdict acl_check_wrapped(struct request *req, const struct acl *acl, enum operation operation,
+                                     const char *path, const json_t *body, int64_t wrap_ttl_s);
+struct acl_verdict acl_check(struct request *req, const struct acl *acl, enum operation operation, const char *path,
+                             const json_t *body);
 
 /* The path of a name in the list at `path` ("secret/metadata/"), of the arena. ERR_INVALID with what is wrong. */
 int policy_path_of_name(const char *names_filter, const char *path, const char *name, struct arena *arena,
@@ -171,9 +182,9 @@ extern const char policy_default_text[];
 /* ---- Stored policies: "core/policy/<name>". Names are lower case. ---- */
 
 /*
- * What a token may do at a whole path (NULL: anywhere), by its own policies and those of its entity, as the transaction
- * sees them; parsed ones are kept by their records' tags. Names without a policy grant nothing. A new reference.
- * ERR_DENIED, said, when its entity is gone or disabled. Sets token->identity_policies.
+ * What a token may do at a whole path (NULL: anywhere, as a second path needs), by its own policies and those of its
+ * entity, as the transaction sees them; parsed ones are kept by their records' tags. Names without a policy grant
+ * nothing. A new reference. ERR_DENIED, said, when its entity is gone or disabled. Sets token->identity_policies.
  */
 int policy_acl(struct request *req, struct token *token, const char *path, struct acl **ret_acl) MUST_CHECK;
 /* The ACL of one policy, with its templates unfilled; empty if there is no such policy. */

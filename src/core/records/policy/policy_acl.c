@@ -16,8 +16,7 @@ static void merge_values(json_t **slot, json_t *more)
         return;
     if (*slot == NULL)
         *slot = json_object();
-    json_object_foreach(more, name, values)
-    {
+    json_object_foreach(more, name, values) {
         json_t *there = json_object_get(*slot, name);
         if (there == NULL)
             json_object_set_new(*slot, name, json_copy(values));
@@ -69,7 +68,8 @@ static int compare_patterns(const struct rule_pattern *a, const struct rule_patt
 static int compare_sources(const void *a, const void *b)
 {
     const struct acl_source *x = a, *y = b;
-    return compare_patterns(&x->rule->pattern, &y->rule->pattern);
+    int order = (int)x->rule->is_shadowed - (int)y->rule->is_shadowed;
+    return order != 0 ? order : compare_patterns(&x->rule->pattern, &y->rule->pattern);
 }
 
 /* Those of one pattern in the order of their policies: of some things the first that is said counts. */
@@ -133,9 +133,11 @@ static void merge_rule(struct acl *acl, const struct acl_source *sources, size_t
 {
     struct grant *grants = arena_alloc(&acl->arena, n * sizeof *grants);
     rule->pattern = sources[0].rule->pattern;
+    rule->is_shadowed = sources[0].rule->is_shadowed;
     for (size_t i = 0; i < n; i++) {
         grants[i] = (struct grant){sources[i].policy, sources[i].rule->capabilities, sources[i].rule->limits.factors};
         rule->capabilities |= sources[i].rule->capabilities;
+        rule->is_usual |= sources[i].rule->is_usual || strcmp(sources[i].policy, "default") == 0;
         merge_limits(&rule->limits, &sources[i].rule->limits);
     }
     rule->grants = grants;
@@ -154,9 +156,11 @@ static void merge_all(struct acl *acl, const struct acl_source *filled, size_t n
     for (size_t i = 0; i < n; i += len) {
         for (len = 1; i + len < n && compare_sources(&sources[i], &sources[i + len]) == 0;)
             len++;
-        merge_rule(acl, &sources[i], len, &acl->rules[acl->n_rules++]);
+        merge_rule(acl, &sources[i], len, &acl->rules[acl->n_rules + acl->n_shadowed]);
+        ++*(sources[i].rule->is_shadowed ? &acl->n_shadowed : &acl->n_rules);
     }
     matcher_build(&acl->matcher, &acl->arena, acl->rules, acl->n_rules);
+    guards_build(&acl->guards, &acl->arena, acl->rules, acl->n_rules + acl->n_shadowed);
 }
 
 /* Without rules yet. */
@@ -262,8 +266,11 @@ static size_t certain_length(const char *text)
     return plus < braces ? plus : braces;
 }
 
+/* A guard may be meant for other paths than its text begins. Until it is filled, it has a closure. */
 bool acl_wants_values(const struct acl *acl, const char *path)
 {
+    if (acl->n_closures > 0)
+        return true;
     for (size_t i = 0; i < acl->n_templates; i++) {
         const char *text = acl->templates[i].text;
         if (path == NULL || strncmp(path, text, certain_length(text)) == 0)
@@ -282,7 +289,7 @@ void acl_unref(struct acl *acl)
 {
     if (acl == NULL || atomic_fetch_sub_explicit(&acl->refs, 1, memory_order_acq_rel) != 1)
         return;
-    for (size_t i = 0; i < acl->n_rules; i++)
+    for (size_t i = 0; i < acl->n_rules + acl->n_shadowed; i++)
         rule_limits_close(&acl->rules[i].limits);
     for (size_t i = 0; i < acl->n_policies; i++)
         policy_unref(acl->policies[i]);

@@ -7,30 +7,112 @@
 #include "base/json.h"
 #include "core/records/policy/policy_private.h"
 #include "core/engine/field.h"
+#include "core/engine/request.h"
 
-static unsigned find_capabilities(const struct acl *acl, const char *path, bool as_list, bool is_approved)
+#define LISTING    ((unsigned)(CAP_LIST | CAP_SCAN))
+#define OPERATIONS ((unsigned)(CAP_CREATE | CAP_READ | CAP_UPDATE | CAP_DELETE | CAP_PATCH) | LISTING)
+
+/* ---- Which rules decide ---- */
+
+static const char *granter(const struct acl_rule *rule, unsigned capability)
+{
+    for (size_t i = 0; i < rule->n_grants; i++)
+        if (rule->grants[i].capabilities & capability)
+            return rule->grants[i].policy;
+    return NULL;
+}
+
+/* An exact rule is no wider grant, so only a guard can restrict it. */
+static bool may_have_exceptions(const struct acl *acl, const struct acl_rule *grant)
+{
+    return grant->pattern.kind != RULE_EXACT || acl->guards.n > 0 || acl->n_closures > 0;
+}
+
+static int locate(struct inquiry *inquiry, bool is_routed)
+{
+    struct request *req = inquiry->req;
+    if (is_routed) {
+        inquiry->place = acl_place_of_request(req, inquiry->place.path);
+        inquiry->route = inquiry->place.routes != NULL ? req->route : NULL;
+        return OK;
+    }
+    int rc = acl_place_find(req, inquiry->place.path, &inquiry->place);
+    inquiry->route = rc == OK ? acl_place_route(&inquiry->place, inquiry->capability) : NULL;
+    return rc;
+}
+
+/* All decisions come from here. The rule that wins as written must grant; after that, a verdict only gets stricter. */
+static struct acl_verdict rule_on(struct inquiry inquiry, bool is_routed)
+{
+    const struct acl *acl = inquiry.acl;
+    const char *path = inquiry.place.path;
+    const struct acl_closure *closure = acl->n_closures > 0 ? closure_find(acl, path, inquiry.as_list) : NULL;
+    if (closure != NULL)
+        return (struct acl_verdict){.reason = ACL_TEMPLATE, .closure = closure};
+    const struct acl_rule *grant = matcher_find(&acl->matcher, path, inquiry.as_list);
+    struct acl_verdict verdict = {.reason = ACL_NO_RULE, .rule = grant};
+    if (grant != NULL)
+        verdict.reason = rule_reason(grant, inquiry.capability);
+    if (verdict.reason != ACL_ALLOWED)
+        return verdict;
+    if (grant->limits.controlled & inquiry.capability)
+        verdict.factors = grant->limits.factors;
+    if (!may_have_exceptions(acl, grant))
+        return verdict;
+    if (locate(&inquiry, is_routed) != OK) /* the mounts cannot be read, so the exceptions are not known */
+        return (struct acl_verdict){.reason = ACL_NO_RULE};
+    apply_exceptions(inquiry, &verdict);
+    return verdict;
+}
+
+struct acl_verdict acl_rule_on(struct request *req, const struct acl *acl, const char *path, unsigned capability,
+                               bool as_list)
+{
+    return rule_on((struct inquiry){req, acl, {.path = path}, NULL, capability, as_list}, false);
+}
+
+/* ---- Capabilities ---- */
+
+/* Drops what has no endpoint at the path if all that has one is refused: clients look for "deny". */
+static unsigned without_idle(struct request *req, const char *path, unsigned capabilities)
+{
+    struct acl_place place;
+    if (acl_place_find(req, path, &place) != OK || place.routes == NULL)
+        return capabilities;
+    for (unsigned capability = 1; capability <= capabilities; capability <<= 1) {
+        const struct route *route = capabilities & capability & OPERATIONS ? acl_place_route(&place, capability) : NULL;
+        if (route != NULL && route->help != NULL)
+            return capabilities;
+    }
+    return capabilities & CAP_SUBSCRIBE;
+}
+
+static unsigned find_capabilities(struct request *req, const struct acl *acl, const char *path, bool as_list,
+                                  bool is_approved)
 {
     if (acl->is_root)
         return CAP_ROOT;
-    if (acl->n_closures > 0 && closure_find(acl, path, as_list) != NULL)
-        return CAP_DENY;
     const struct acl_rule *rule = matcher_find(&acl->matcher, path, as_list);
-    unsigned capabilities = rule != NULL ? rule->capabilities : 0;
-    if (rule != NULL && !is_approved)
-        capabilities &= ~rule->limits.controlled;
+    unsigned written = rule != NULL ? rule->capabilities & ~(unsigned)CAP_DENY : 0, granted = 0, held = 0;
+    for (unsigned rest = written; rest != 0; rest &= rest - 1) {
+        struct acl_verdict verdict = acl_rule_on(req, acl, path, rest & -rest, as_list);
+        granted |= verdict.reason == ACL_ALLOWED ? rest & -rest : 0;
+        held |= verdict.factors != NULL && !is_approved ? rest & -rest : 0;
+    }
+    unsigned capabilities = (granted != written ? without_idle(req, path, granted) : granted) & ~held;
     if (acl->ceiling != NULL)
-        capabilities &= find_capabilities(acl->ceiling, path, as_list, is_approved);
+        capabilities &= find_capabilities(req, acl->ceiling, path, as_list, is_approved);
     return capabilities != 0 ? capabilities : CAP_DENY;
 }
 
-unsigned acl_capabilities(const struct acl *acl, const char *path, bool as_list)
+unsigned acl_capabilities(struct request *req, const struct acl *acl, const char *path, bool as_list)
 {
-    return find_capabilities(acl, path, as_list, false);
+    return find_capabilities(req, acl, path, as_list, false);
 }
 
-unsigned acl_capabilities_if_approved(const struct acl *acl, const char *path, bool as_list)
+unsigned acl_capabilities_if_approved(struct request *req, const struct acl *acl, const char *path, bool as_list)
 {
-    return find_capabilities(acl, path, as_list, true);
+    return find_capabilities(req, acl, path, as_list, true);
 }
 
 bool pattern_touches(const struct rule_pattern *pattern, const char *prefix)
@@ -58,22 +140,22 @@ bool acl_touches(const struct acl *acl, const char *prefix)
     return false;
 }
 
-static json_t *event_types_of(const struct acl *acl, const char *path)
+static json_t *event_types_of(struct request *req, const struct acl *acl, const char *path)
 {
-    if (acl->n_closures > 0 && closure_find(acl, path, false) != NULL)
+    const struct acl_verdict verdict = acl_rule_on(req, acl, path, CAP_SUBSCRIBE, false);
+    if (verdict.reason != ACL_ALLOWED || verdict.factors != NULL)
         return NULL;
-    if (acl->ceiling != NULL && event_types_of(acl->ceiling, path) == NULL)
-        return NULL;
-    const struct acl_rule *rule = matcher_find(&acl->matcher, path, false);
-    bool subscribes = rule != NULL && (rule->capabilities & ~rule->limits.controlled & CAP_SUBSCRIBE) != 0;
-    return subscribes ? rule->limits.event_types : NULL;
+    return acl->ceiling == NULL || event_types_of(req, acl->ceiling, path) != NULL ? verdict.rule->limits.event_types
+                                                                                   : NULL;
 }
 
-json_t *acl_event_types(const struct acl *acl, const char *path)
+json_t *acl_event_types(struct request *req, const struct acl *acl, const char *path)
 {
-    const json_t *types = acl->is_root ? NULL : event_types_of(acl, path);
+    const json_t *types = acl->is_root ? NULL : event_types_of(req, acl, path);
     return acl->is_root ? json_pack("[s]", "*") : types != NULL ? json_deep_copy(types) : json_array();
 }
+
+/* ---- Requests ---- */
 
 unsigned capability_for(enum operation operation)
 {
@@ -121,14 +203,6 @@ static enum acl_reason check_limits(const struct rule_limits *limits, const stru
     return *parameter == NULL ? ACL_ALLOWED : ACL_PARAMETER;
 }
 
-static const char *granter(const struct acl_rule *rule, unsigned capability)
-{
-    for (size_t i = 0; i < rule->n_grants; i++)
-        if (rule->grants[i].capabilities & capability)
-            return rule->grants[i].policy;
-    return NULL;
-}
-
 /* What both allow. A request can have only one filter and one list of factors, so two different ones deny it. */
 static struct acl_verdict intersect(struct acl_verdict verdict, struct acl_verdict ceiling)
 {
@@ -147,44 +221,50 @@ static struct acl_verdict intersect(struct acl_verdict verdict, struct acl_verdi
     return verdict;
 }
 
+/* `verdict` allows the operation, so the limits of the rule that grants it apply. */
+static void apply_limits(const struct acl_rule *grant, const struct acl_request *request, struct acl_verdict *verdict)
+{
+    verdict->reason = check_limits(&grant->limits, request, &verdict->parameter);
+    verdict->allowed = verdict->reason == ACL_ALLOWED;
+    verdict->granted_by = verdict->allowed ? granter(grant, capability_for(request->operation)) : NULL;
+    if (!verdict->allowed) {
+        verdict->rule = grant;
+        verdict->carry = (struct acl_carry){0};
+    }
+    if (operation_lists(request->operation)) {
+        verdict->names_filter = json_string_value(grant->limits.names_filter);
+        verdict->page_limit = grant->limits.page_limit;
+    }
+}
+
 /* As if every control group were satisfied. */
-static struct acl_verdict decide_by_rules(const struct acl *acl, const struct acl_request *request)
+static struct acl_verdict decide_by_rules(struct request *req, const struct acl *acl, const struct acl_request *request)
 {
     enum operation operation = request->operation;
-    const char *path = request->path;
     if (acl->is_root)
         return (struct acl_verdict){.allowed = true, .sudo = true, .granted_by = "root"};
     if (operation == OP_HELP)
         return (struct acl_verdict){.allowed = true};
-    const struct acl_closure *closure =
-        acl->n_closures > 0 ? closure_find(acl, path, operation_lists(operation)) : NULL;
-    if (closure != NULL)
-        return (struct acl_verdict){.reason = ACL_TEMPLATE, .closure = closure, .granted_by = closure->policy};
-    const struct acl_rule *rule = matcher_find(&acl->matcher, path, operation_lists(operation));
-    unsigned needed = capability_for(operation);
-    struct acl_verdict verdict = {.reason = ACL_NO_RULE, .rule = rule};
-    if (rule == NULL)
+    const struct inquiry inquiry = {
+        req, acl, {.path = request->path}, NULL, capability_for(operation), operation_lists(operation)};
+    struct acl_verdict verdict = rule_on(inquiry, request->is_routed);
+    if (verdict.closure != NULL)
+        verdict.granted_by = verdict.closure->policy;
+    if (verdict.rule == NULL)
         return verdict;
-    verdict.sudo = (rule->capabilities & CAP_SUDO) != 0;
-    if (rule->capabilities & needed)
-        verdict.reason = check_limits(&rule->limits, request, &verdict.parameter);
+    const struct acl_rule *grant = verdict_grant(&verdict);
+    verdict.sudo = (grant->capabilities & CAP_SUDO) != 0;
+    if (verdict.reason == ACL_ALLOWED)
+        apply_limits(grant, request, &verdict);
     else
-        verdict.reason = rule->capabilities == CAP_DENY ? ACL_DENIED : ACL_MISSING_CAPABILITY;
-    verdict.allowed = verdict.reason == ACL_ALLOWED;
-    verdict.granted_by = granter(rule, verdict.allowed ? needed : CAP_DENY);
-    if (rule->capabilities & rule->limits.controlled & needed)
-        verdict.factors = rule->limits.factors;
-    if (operation_lists(operation)) {
-        verdict.names_filter = json_string_value(rule->limits.names_filter);
-        verdict.page_limit = rule->limits.page_limit;
-    }
-    return acl->ceiling != NULL ? intersect(verdict, decide_by_rules(acl->ceiling, request)) : verdict;
+        verdict.granted_by = granter(verdict.rule, CAP_DENY);
+    return acl->ceiling != NULL ? intersect(verdict, decide_by_rules(req, acl->ceiling, request)) : verdict;
 }
 
 /* A controlled request is not `allowed`, so every caller that knows nothing of approvals refuses it. */
-struct acl_verdict acl_decide(const struct acl *acl, const struct acl_request *request)
+struct acl_verdict acl_decide(struct request *req, const struct acl *acl, const struct acl_request *request)
 {
-    struct acl_verdict verdict = decide_by_rules(acl, request);
+    struct acl_verdict verdict = decide_by_rules(req, acl, request);
     if (verdict.factors != NULL && verdict.allowed) {
         verdict.allowed = false;
         verdict.reason = ACL_NEEDS_APPROVAL;
@@ -192,14 +272,15 @@ struct acl_verdict acl_decide(const struct acl *acl, const struct acl_request *r
     return verdict;
 }
 
-struct acl_verdict acl_check_wrapped(const struct acl *acl, enum operation operation, const char *path,
-                                     const json_t *body, int64_t wrap_ttl_s)
+struct acl_verdict acl_check_wrapped(struct request *req, const struct acl *acl, enum operation operation,
+                                     const char *path, const json_t *body, int64_t wrap_ttl_s)
 {
     const struct acl_request request = {.operation = operation, .path = path, .body = body, .wrap_ttl_s = wrap_ttl_s};
-    return acl_decide(acl, &request);
+    return acl_decide(req, acl, &request);
 }
 
-struct acl_verdict acl_check(const struct acl *acl, enum operation operation, const char *path, const json_t *body)
+struct acl_verdict acl_check(struct request *req, const struct acl *acl, enum operation operation, const char *path,
+                             const json_t *body)
 {
-    return acl_check_wrapped(acl, operation, path, body, 0);
+    return acl_check_wrapped(req, acl, operation, path, body, 0);
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Compares the ACLs at sample paths: the most general paths that a controlled rule shares with each rule of the new
- * token. As in policy_diff.c, a '*' or '+' in a sample stands for a name that no more specific rule matches.
+ * Compares the ACLs at sample paths: the most general paths that a controlled rule, or one of its second paths, shares
+ * with each rule of the new token. A '*' or '+' in a sample stands for a name that no more specific rule matches.
  */
 #include "core/records/policy/policy_escape.h"
 
@@ -11,11 +11,14 @@
 #include "base/json.h"
 #include "config/control_group.h"
 #include "core/engine/request.h"
+#include "core/records/mount/mount.h"
 #include "core/records/namespace/namespace.h"
-#include "core/records/policy/policy_private.h"
+#include "core/records/policy/policy_sample.h"
 #include "core/records/token/token.h"
 
-#define SAMPLES_MAX 100000
+#define WORK_MAX    100000000 /* in comparisons of two rules; a few seconds */
+#define SAMPLE_WORK 400
+#define RULE_WORK   16 /* for each rule with '+' that a sample may have to be tried against */
 #define LISTING     ((unsigned)(CAP_LIST | CAP_SCAN))
 
 struct search {
@@ -23,7 +26,9 @@ struct search {
     const struct token_acls *acls;
     const char *controlled; /* the path of the creator's rule that is being compared */
     struct buf path, scratch;
-    size_t depth_max, n_samples;
+    struct arena arena; /* for one controlled path */
+    size_t depth_max, work, sample_work;
+    bool descendants_have_sudo;
     json_t *waived; /* capability → the factors that the approvers of the creation were found to satisfy */
 };
 
@@ -72,6 +77,12 @@ static int refuse(const struct search *search, const char *problem)
     search->req->denial_reason = "escapes_approval";
     return fail(search->req, ERR_DENIED, "permission denied: you need approval for \"%.200s\", and the new token %s",
                 search->controlled, problem);
+}
+
+static int spend(struct search *search, size_t work)
+{
+    search->work += work;
+    return search->work <= WORK_MAX ? OK : refuse(search, "has too many rules to compare with yours");
 }
 
 /* ---- Factors ---- */
@@ -137,28 +148,41 @@ static bool keeps_factors(const struct search *search, const struct need *need, 
 /* With sudo, a token can give any policy to another: in its own namespace, or in one below that contains the path. */
 static bool may_give_any_policy(struct search *search, const char *path)
 {
-    for (size_t len = 0;; len += strcspn(path + len, "/") + 1) {
+    for (size_t len = 0; search->descendants_have_sudo; len += strcspn(path + len, "/") + 1) {
+        search->work += search->acls->descendants->n_rules;
         buf_clear(&search->scratch);
         buf_printf(&search->scratch, "%.*sauth/token/create", (int)len, path);
         if (acl_some_rule_touches(search->acls->descendants, buf_str(&search->scratch), CAP_SUDO))
             return true;
         if (strchr(path + len, '/') == NULL)
-            return false;
+            break;
     }
+    return false;
+}
+
+struct free_grant {
+    const struct search *search;
+    const struct need *need;
+    const char *policy;
+};
+
+static bool grants_freely(const struct acl_rule *rule, void *arg)
+{
+    struct free_grant *found = arg;
+    for (const struct grant *grant = rule->grants; found->policy == NULL && grant < rule->grants + rule->n_grants;
+         grant++)
+        if ((grant->capabilities & found->need->capability) &&
+            !keeps_factors(found->search, found->need, grant->factors))
+            found->policy = grant->policy;
+    return found->policy != NULL;
 }
 
 /* A policy that a descendant could have, and that grants the path without the approval; or NULL. */
 static const char *find_free_grant(const struct search *search, const char *path, const struct need *need)
 {
-    const struct acl *acl = search->acls->descendants;
-    for (const struct acl_rule *rule = acl->rules; rule < acl->rules + acl->n_rules; rule++) {
-        if (!pattern_matches(&rule->pattern, path, (need->capability & LISTING) != 0))
-            continue;
-        for (const struct grant *grant = rule->grants; grant < rule->grants + rule->n_grants; grant++)
-            if ((grant->capabilities & need->capability) != 0 && !keeps_factors(search, need, grant->factors))
-                return grant->policy;
-    }
-    return NULL;
+    struct free_grant found = {search, need, NULL};
+    matcher_any(&search->acls->descendants->matcher, path, (need->capability & LISTING) != 0, grants_freely, &found);
+    return found.policy;
 }
 
 static int check_descendants(struct search *search, const char *path, const struct need *need)
@@ -172,27 +196,35 @@ static int check_descendants(struct search *search, const char *path, const stru
     return refuse(search, arena_printf(&search->req->arena, "%s: it could pass on \"%.100s\"", problem, policy));
 }
 
+/* The verdicts of an ACL and of its ceiling. Returns whether both allow the capability, if need be after approval. */
+static bool find_verdicts(const struct search *search, const struct acl *acl, const char *path, unsigned capability,
+                          struct acl_verdict ret[2])
+{
+    ret[0] = ret[1] = (struct acl_verdict){ACL_ALLOWED};
+    for (size_t i = 0; acl != NULL && !acl->is_root; acl = acl->ceiling)
+        ret[i++] = acl_rule_on(search->req, acl, path, capability, (capability & LISTING) != 0);
+    return ret[0].reason == ACL_ALLOWED && ret[1].reason == ACL_ALLOWED;
+}
+
 /* A token that keeps the control group is checked when it creates another. One that has lost it will not be. */
 static int check_need(struct search *search, const char *path, const struct need *need)
 {
-    const struct acl *created = search->acls->created;
-    bool as_list = (need->capability & LISTING) != 0;
-    if ((acl_capabilities_if_approved(created, path, as_list) & (need->capability | CAP_ROOT)) == 0)
+    struct acl_verdict verdicts[2];
+    if (!find_verdicts(search, search->acls->created, path, need->capability, verdicts))
         return search->acls->descendants != NULL ? check_descendants(search, path, need) : OK;
-    const struct acl_rule *kept = matcher_find(&created->matcher, path, as_list);
-    bool keeps = kept != NULL && keeps_factors(search, need, kept->limits.factors);
-    if (!keeps && created->ceiling != NULL && (kept = matcher_find(&created->ceiling->matcher, path, as_list)) != NULL)
-        keeps = keeps_factors(search, need, kept->limits.factors);
+    bool keeps = keeps_factors(search, need, verdicts[0].factors) || keeps_factors(search, need, verdicts[1].factors);
     return keeps ? OK : refuse(search, "would not need the same approval");
 }
 
 static int check_capability(struct search *search, const char *path, unsigned capability)
 {
+    struct acl_verdict verdicts[2];
     int rc = OK;
-    for (const struct acl *acl = search->acls->creator; rc == OK && acl != NULL; acl = acl->ceiling) {
-        const struct acl_rule *rule = matcher_find(&acl->matcher, path, (capability & LISTING) != 0);
+    if (!find_verdicts(search, search->acls->creator, path, capability, verdicts))
+        return OK;
+    for (size_t i = 0; rc == OK && i < 2; i++) {
         struct need need = {.capability = capability};
-        rc = find_need(search, rule != NULL ? rule->limits.factors : NULL, &need);
+        rc = verdicts[i].factors != NULL ? find_need(search, verdicts[i].factors, &need) : OK;
         if (rc == OK && json_array_size(need.factors) > 0)
             rc = check_need(search, path, &need);
         json_decref(need.factors);
@@ -200,102 +232,127 @@ static int check_capability(struct search *search, const char *path, unsigned ca
     return rc;
 }
 
-static unsigned held_capabilities(const struct acl *acl, const char *path, bool as_list)
+static unsigned written_capabilities(const struct acl *acl, const char *path, bool as_list)
 {
-    unsigned held = acl_capabilities_if_approved(acl, path, as_list) & ~acl_capabilities(acl, path, as_list);
-    return held & ~(unsigned)CAP_DENY & (as_list ? LISTING : ~LISTING);
+    const struct acl_rule *rule = matcher_find(&acl->matcher, path, as_list);
+    return rule != NULL ? rule->capabilities & ~(unsigned)(CAP_DENY | CAP_SUDO) & (as_list ? LISTING : ~LISTING) : 0;
 }
 
 static int check_sample(struct search *search)
 {
     const char *path = buf_str(&search->path);
-    unsigned held = held_capabilities(search->acls->creator, path, false);
+    unsigned capabilities = written_capabilities(search->acls->creator, path, false);
     if (search->path.len > 0 && path[search->path.len - 1] == '/')
-        held |= held_capabilities(search->acls->creator, path, true);
-    int rc = ++search->n_samples <= SAMPLES_MAX ? OK : refuse(search, "has too many rules to compare with yours");
-    for (unsigned capability = 1; rc == OK && capability <= held; capability <<= 1)
-        if (held & capability)
-            rc = check_capability(search, path, capability);
+        capabilities |= written_capabilities(search->acls->creator, path, true);
+    int rc = spend(search, search->sample_work);
+    for (; rc == OK && capabilities != 0; capabilities &= capabilities - 1)
+        rc = check_capability(search, path, capabilities & -capabilities);
     return rc;
 }
 
 /* ---- Sample paths ---- */
 
-/* Higher for a segment that matches fewer names: a name, then the longer prefix, then '+'. */
-static size_t segment_rank(const char *segment, size_t len)
+static bool is_open(const char *sample)
 {
-    if (len == 1 && *segment == '+')
-        return 0;
-    return len > 0 && segment[len - 1] == '*' && segment[len] == '\0' ? len : SIZE_MAX;
-}
-
-/* "a/+/c" and "a/b*" give "a/b*", then "/c". If the patterns share no path, the result is a harmless extra sample. */
-static void put_intersection(struct buf *path, const char *a, const char *b)
-{
-    for (;;) {
-        size_t a_len = strcspn(a, "/"), b_len = strcspn(b, "/");
-        bool takes_b = segment_rank(b, b_len) > segment_rank(a, a_len);
-        buf_put(path, takes_b ? b : a, takes_b ? b_len : a_len);
-        if (a[a_len] == '\0' || b[b_len] == '\0') {
-            buf_puts(path, a[a_len] == '\0' ? b + b_len : a + a_len);
-            return;
-        }
-        buf_puts(path, "/");
-        a += a_len + 1;
-        b += b_len + 1;
-    }
+    return sample[0] != '\0' && sample[strlen(sample) - 1] == '*';
 }
 
 /* Also as a folder. Below a prefix, at every depth: rules with '+' may win at some depths and not at others. */
-static int check_intersection(struct search *search, const char *a, const char *b, bool is_prefix)
+static int check_overlap(struct search *search, const char *a, const char *b)
 {
+    const char *overlap = sample_overlap(&search->arena, a, b);
+    if (overlap == NULL)
+        return OK;
     buf_clear(&search->path);
-    put_intersection(&search->path, a, b);
-    for (size_t depth = policy_count_segments(buf_str(&search->path));; depth++) {
+    buf_puts(&search->path, overlap);
+    for (size_t depth = policy_count_segments(overlap);; depth++) {
         int rc = check_sample(search);
         buf_puts(&search->path, "/");
         if (rc == OK)
             rc = check_sample(search);
-        if (rc != OK || !is_prefix || depth > search->depth_max)
+        if (rc != OK || !is_open(a) || !is_open(b) || depth > search->depth_max)
             return rc;
         buf_puts(&search->path, "*");
     }
 }
 
-static const char *written_path(struct request *req, const struct rule_pattern *pattern)
+/* A rule for a folder's name, without the slash, decides its listing too. */
+static int check_overlaps(struct search *search, const char *sample, const struct acl *acl)
 {
-    return pattern->is_prefix ? arena_join(&req->arena, pattern->text, "*", NULL) : pattern->text;
-}
-
-static bool may_overlap(const struct rule_pattern *a, const struct rule_pattern *b)
-{
-    size_t a_len = strcspn(a->text, "+"), b_len = strcspn(b->text, "+");
-    return strncmp(a->text, b->text, a_len < b_len ? a_len : b_len) == 0;
-}
-
-static int check_overlaps(struct search *search, const struct rule_pattern *controlled, const struct acl *acl)
-{
-    const char *folder = arena_join(&search->req->arena, controlled->text, "/", NULL);
-    int rc = request_in_time(search->req);
+    const char *folder = arena_join(&search->arena, sample, "/", NULL);
+    size_t literal_len = strcspn(sample, "+*");
+    int rc = acl != NULL ? spend(search, acl->n_rules) : OK;
     for (size_t i = 0; rc == OK && acl != NULL && i < acl->n_rules; i++) {
         const struct rule_pattern *other = &acl->rules[i].pattern;
-        if (!may_overlap(controlled, other))
+        if (strncmp(sample, other->text, other->first_wild < literal_len ? other->first_wild : literal_len) != 0)
             continue;
-        const char *path = written_path(search->req, other);
-        rc = check_intersection(search, search->controlled, path, controlled->is_prefix && other->is_prefix);
-        if (rc == OK && !controlled->is_prefix)
-            rc = check_intersection(search, folder, path, false);
+        const char *path = sample_of_rule(&search->arena, other);
+        rc = check_overlap(search, sample, path);
+        if (rc == OK && !is_open(sample))
+            rc = check_overlap(search, folder, path);
+        if (rc == OK && !other->is_prefix)
+            rc = check_overlap(search, sample, arena_join(&search->arena, path, "/", NULL));
     }
     return rc;
 }
 
-static int check_rule(struct search *search, const struct rule_pattern *controlled)
+static int check_controlled_path(struct search *search, const char *sample)
 {
-    search->controlled = written_path(search->req, controlled);
-    int rc = check_intersection(search, search->controlled, "*", controlled->is_prefix);
+    int rc = request_in_time(search->req);
     if (rc == OK)
-        rc = check_overlaps(search, controlled, search->acls->created);
-    return rc == OK ? check_overlaps(search, controlled, search->acls->descendants) : rc;
+        rc = check_overlap(search, sample, "*");
+    if (rc == OK)
+        rc = check_overlaps(search, sample, search->acls->created);
+    if (rc == OK)
+        rc = check_overlaps(search, sample, search->acls->descendants);
+    arena_close(&search->arena);
+    arena_init(&search->arena);
+    return rc;
+}
+
+/* ---- The paths that a control group may hold: sample → the path of its rule ---- */
+
+/* A rule names its mount, which may be in a namespace below. Or it has a wildcard there, and may fit any mount here. */
+static int add_paths(struct search *search, const struct acl_rule *reading, json_t *paths)
+{
+    struct request *req = search->req;
+    const char *sample = sample_of_rule(&search->arena, &reading->pattern);
+    struct acl_place named;
+    search->controlled = sample_of_rule(&req->arena, &reading->written->pattern);
+    json_t *rule = json_string_nocheck(search->controlled);
+    json_object_set_nocheck(paths, sample, rule);
+    int rc = acl_place_find(req, sample, &named);
+    if (rc == OK)
+        search->work += sample_add_reached(&search->arena, &named, &reading->pattern, paths, rule);
+    for (size_t i = 0; rc == OK && named.routes == NULL && i < mount_table_count(req->mounts); i++) {
+        const struct mount *mount = mount_table_at(req->mounts, i);
+        const struct acl_place place =
+            acl_place_in(req, mount, arena_join(&search->arena, req->namespace->path, mount->path, NULL));
+        rc = spend(search, sample_add_reached(&search->arena, &place, &reading->pattern, paths, rule));
+    }
+    json_decref(rule);
+    arena_close(&search->arena);
+    arena_init(&search->arena);
+    return rc;
+}
+
+static int check_controlled_rules(struct search *search)
+{
+    const struct guards *guards = &search->acls->creator->guards;
+    json_t *paths = json_object(), *rule;
+    const char *sample;
+    int rc = OK;
+    request_own(search->req, paths);
+    for (size_t i = 0; rc == OK && i < guards->n; i++)
+        if (guards->readings[i].limits.factors != NULL)
+            rc = add_paths(search, &guards->readings[i], paths);
+    json_object_foreach(paths, sample, rule) {
+        if (rc != OK)
+            break;
+        search->controlled = json_string_value(rule);
+        rc = check_controlled_path(search, sample);
+    }
+    return rc;
 }
 
 /* ---- A controlled rule whose template has no value: nobody knows which paths it is for ---- */
@@ -360,19 +417,26 @@ static size_t deepest_rule(const struct acl *acl, size_t depth)
     return depth;
 }
 
+static size_t lookup_work(const struct acl *acl)
+{
+    return acl != NULL ? RULE_WORK * acl->matcher.longest_chain : 0;
+}
+
 int policy_check_escape(struct request *req, const struct token_acls *acls)
 {
     const struct acl *creator = acls->creator;
     struct search search = {.req = req, .acls = acls, .waived = json_object()};
     search.depth_max = deepest_rule(creator, deepest_rule(acls->created, 0));
-    int rc = OK;
-    for (size_t i = 0; rc == OK && i < creator->n_rules; i++)
-        if (creator->rules[i].limits.factors != NULL)
-            rc = check_rule(&search, &creator->rules[i].pattern);
+    search.sample_work =
+        SAMPLE_WORK + lookup_work(creator) + lookup_work(acls->created) + lookup_work(acls->descendants);
+    search.descendants_have_sudo = acls->descendants != NULL && acl_grants_sudo(acls->descendants);
+    arena_init(&search.arena);
+    int rc = check_controlled_rules(&search);
     for (size_t i = 0; rc == OK && i < creator->n_templates; i++)
         if (creator->awaiting[i].rule->limits.factors != NULL)
             rc = check_template(&search, i);
     json_decref(search.waived);
+    arena_close(&search.arena);
     buf_close(&search.path);
     buf_close(&search.scratch);
     return rc;

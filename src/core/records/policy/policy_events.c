@@ -4,7 +4,7 @@
  *
  * Each policy is a layer. An extra first layer has the rules that appear in no policy as written: filled templates, and
  * the merged rule for each pattern that occurs more than once. The best match across all layers decides, and the first
- * layer wins a tie.
+ * layer wins a tie. One more layer has the guards that allow no events: they may beat that match (policy_guards.c).
  */
 #include "core/records/policy/policy_events.h"
 
@@ -24,15 +24,17 @@ struct layer {
     size_t refs;
     int64_t bytes;
     struct arena arena;
-    struct acl_rule *rules; /* only pattern and limits.event_types, which is NULL if the rule allows none */
+    struct acl_rule *rules; /* each either subscribes to its limits.event_types, or has no capability or denies */
     size_t n_rules;
     struct matcher matcher;
+    struct guards guards; /* only in the layer of guards */
 };
 
 struct event_acl {
     struct event_acl_pool *pool;
     int64_t bytes;
-    json_t *closures; /* an array of globs, or NULL */
+    json_t *closures;     /* an array of globs, or NULL */
+    struct layer *guards; /* or NULL */
     struct event_acl *ceiling;
     size_t n_layers;
     struct layer *layers[];
@@ -49,25 +51,28 @@ static void charge_pool(struct event_acl_pool *pool, int64_t bytes)
 struct draft_rule {
     const struct rule_pattern *pattern;
     json_t *types;
+    bool is_shadowed;
 };
 
 struct draft {
     struct buf rules;   /* of struct draft_rule */
     struct buf content; /* a serialization of the rules, whose hash identifies the layer */
     size_t text_bytes;
+    bool is_of_guards;
 };
 
 /* Rules that allow no events are kept too, because they may take precedence over rules that do. */
 static void draft_add(struct draft *draft, const struct rule_pattern *pattern, unsigned capabilities,
-                      const struct rule_limits *limits)
+                      const struct rule_limits *limits, bool is_shadowed)
 {
     bool allows = (capabilities & ~limits->controlled & CAP_SUBSCRIBE) != 0 && json_array_size(limits->event_types) > 0;
-    struct draft_rule rule = {pattern, allows ? limits->event_types : NULL};
+    struct draft_rule rule = {pattern, allows ? limits->event_types : NULL, is_shadowed};
     buf_put(&draft->rules, &rule, sizeof rule);
     draft->text_bytes += pattern->len;
     buf_put_block(&draft->content, pattern->text, pattern->len);
     buf_put_u8(&draft->content, pattern->kind);
-    buf_put_u8(&draft->content, pattern->is_prefix);
+    buf_put_u8(&draft->content,
+               pattern->is_prefix | pattern->is_filled << 1 | is_shadowed << 2 | draft->is_of_guards << 3);
     buf_put_u32(&draft->content, (uint32_t)json_array_size(rule.types));
     for (size_t i = 0; i < json_array_size(rule.types); i++) {
         const json_t *type = json_array_get(rule.types, i);
@@ -85,9 +90,14 @@ static void fill_layer(struct layer *layer, const struct draft *draft)
         layer->rules[i].pattern = *rules[i].pattern;
         layer->rules[i].pattern.text = arena_strdup(&layer->arena, rules[i].pattern->text);
         layer->rules[i].limits.event_types = json_incref(rules[i].types);
+        layer->rules[i].capabilities = draft->is_of_guards ? CAP_DENY : rules[i].types != NULL ? CAP_SUBSCRIBE : 0;
+        layer->rules[i].is_shadowed = rules[i].is_shadowed;
         layer->bytes += (int64_t)policy_json_size(rules[i].types);
     }
-    matcher_build(&layer->matcher, &layer->arena, layer->rules, n);
+    if (draft->is_of_guards)
+        guards_build(&layer->guards, &layer->arena, layer->rules, n);
+    else
+        matcher_build(&layer->matcher, &layer->arena, layer->rules, n);
     layer->bytes += (int64_t)(sizeof *layer + arena_size(&layer->arena));
 }
 
@@ -139,7 +149,7 @@ static void add_merged_rules(struct event_acl *acl, const struct acl *source)
     struct draft draft = {0};
     for (const struct acl_rule *rule = source->rules; rule < source->rules + source->n_rules; rule++)
         if (rule->n_grants > 1 || rule->pattern.is_filled)
-            draft_add(&draft, &rule->pattern, rule->capabilities, &rule->limits);
+            draft_add(&draft, &rule->pattern, rule->capabilities, &rule->limits, false);
     add_layer(acl, &draft);
 }
 
@@ -148,10 +158,23 @@ static void add_policy(struct event_acl *acl, const struct policy *policy, int64
     struct draft draft = {0};
     for (size_t i = 0; i < policy->n_rules; i++) {
         const struct rule *rule = &policy->rules[i];
-        if ((rule->expires_ns == 0 || rule->expires_ns > now_ns) && strstr(rule->pattern.text, "{{") == NULL)
-            draft_add(&draft, &rule->pattern, rule->capabilities, &rule->limits);
+        if ((rule->expires_ns == 0 || rule->expires_ns > now_ns) && strstr(rule->pattern.text, "{{") == NULL &&
+            !rule->is_shadowed)
+            draft_add(&draft, &rule->pattern, rule->capabilities, &rule->limits, false);
     }
     add_layer(acl, &draft);
+}
+
+static void add_guards(struct event_acl *acl, const struct acl *source)
+{
+    struct draft draft = {.is_of_guards = true};
+    for (const struct acl_rule *rule = source->rules; rule < source->rules + source->n_rules + source->n_shadowed;
+         rule++)
+        if (rule_is_guard(rule) && !(rule->capabilities & ~rule->limits.controlled & CAP_SUBSCRIBE))
+            draft_add(&draft, &rule->pattern, CAP_DENY, &rule->limits, rule->is_shadowed);
+    acl->guards = draft.rules.len > 0 ? intern_layer(acl->pool, &draft) : NULL;
+    buf_close(&draft.rules);
+    buf_close(&draft.content);
 }
 
 static json_t *closures_of(const struct acl *source)
@@ -170,6 +193,7 @@ struct event_acl *event_acl_new(struct event_acl_pool *pool, const struct acl *s
     add_merged_rules(acl, source);
     for (size_t i = 0; i < source->n_policies; i++)
         add_policy(acl, source->policies[i], source->made_ns);
+    add_guards(acl, source);
     acl->closures = closures_of(source);
     acl->ceiling = source->ceiling != NULL ? event_acl_new(pool, source->ceiling) : NULL;
     acl->bytes = (int64_t)size + (int64_t)policy_json_size(acl->closures);
@@ -183,6 +207,8 @@ void event_acl_free(struct event_acl *acl)
         return;
     for (size_t i = 0; i < acl->n_layers; i++)
         unref_layer(acl->pool, acl->layers[i]);
+    if (acl->guards != NULL)
+        unref_layer(acl->pool, acl->guards);
     charge_pool(acl->pool, -acl->bytes);
     json_decref(acl->closures);
     event_acl_free(acl->ceiling);
@@ -199,11 +225,37 @@ static const struct acl_rule *find_rule(const struct event_acl *acl, const char 
     return rule;
 }
 
-bool event_acl_allows(const struct event_acl *acl, const char *path, const char *type)
+struct contest {
+    const struct event_acl *acl;
+    const struct acl_rule *grant;
+    const char *path;
+};
+
+static bool guard_holds(const struct acl_rule *reading, void *arg)
+{
+    const struct contest *contest = arg;
+    bool holds = guard_beats(reading, contest->grant);
+    for (size_t i = 0; holds && i < contest->acl->n_layers; i++)
+        holds = !guard_is_lifted(reading, &contest->acl->layers[i]->matcher, contest->path, CAP_SUBSCRIBE);
+    return holds;
+}
+
+static bool is_guarded(struct contest contest, struct event_mount mount)
+{
+    const struct acl_place place = {contest.path, mount.path_len, mount.routes};
+    struct arena arena;
+    arena_init(&arena);
+    bool is_beaten = guards_any(&contest.acl->guards->guards, &arena, &place, false, guard_holds, &contest);
+    arena_close(&arena);
+    return is_beaten;
+}
+
+bool event_acl_allows(const struct event_acl *acl, struct event_mount mount, const char *path, const char *type)
 {
     const struct acl_rule *rule = find_rule(acl, path);
     return rule != NULL && glob_list_fits(rule->limits.event_types, type) && !glob_list_fits(acl->closures, path) &&
-           (acl->ceiling == NULL || event_acl_allows(acl->ceiling, path, type));
+           (acl->guards == NULL || !is_guarded((struct contest){acl, rule, path}, mount)) &&
+           (acl->ceiling == NULL || event_acl_allows(acl->ceiling, mount, path, type));
 }
 
 bool event_acl_touches(const struct event_acl *acl, const char *prefix)

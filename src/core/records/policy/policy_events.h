@@ -14,6 +14,7 @@
 
 struct acl;
 struct event_acl;
+struct route;
 
 /* The layers that a tenant's ACLs share. Their memory is charged to the tenant's budget. */
 struct event_acl_pool {
@@ -27,8 +28,14 @@ struct event_acl *event_acl_new(struct event_acl_pool *pool, const struct acl *s
 /* NULL is fine. */
 void event_acl_free(struct event_acl *acl);
 
+/* The mount that has published an event. */
+struct event_mount {
+    size_t path_len;            /* with its namespace */
+    const struct route *routes; /* NULL for a plugin */
+};
+
 /* Whether the subscriber may see an event of this type at this full path. */
-bool event_acl_allows(const struct event_acl *acl, const char *path, const char *type);
+bool event_acl_allows(const struct event_acl *acl, struct event_mount mount, const char *path, const char *type);
 /* Whether any rule allows events at or below a prefix ("secret/"). */
 bool event_acl_touches(const struct event_acl *acl, const char *prefix);
 /* Calls visit() with the literal prefix of each rule that allows any event. */

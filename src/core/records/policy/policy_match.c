@@ -8,8 +8,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/glob.h"
 #include "base/hash.h"
 #include "core/records/policy/policy_private.h"
+
+#define FEW_SEGMENTS 4 /* trying this many patterns with '+' is faster than hashing a path's segments */
 
 /* Below, above or equal to zero, as a loses against, wins over or is b. */
 static int compare_priority(const struct rule_pattern *a, const struct rule_pattern *b)
@@ -41,17 +44,23 @@ static void add_exact(struct matcher *matcher, const struct acl_rule *rule)
     matcher->exact[i] = rule;
 }
 
-static const struct acl_rule *find_exact(const struct matcher *matcher, const char *path, size_t len)
+static bool any_exact(const struct matcher *matcher, const char *path, size_t len, rule_test *test, void *arg)
 {
     if (matcher->n_exact == 0)
-        return NULL;
+        return false;
     size_t mask = matcher->n_exact - 1, i = hash_of(path, len) & mask;
     for (; matcher->exact[i] != NULL; i = (i + 1) & mask) {
         const struct rule_pattern *pattern = &matcher->exact[i]->pattern;
-        if (pattern->len == len && memcmp(pattern->text, path, len) == 0)
-            return matcher->exact[i];
+        if (pattern->len == len && memcmp(pattern->text, path, len) == 0 && test(matcher->exact[i], arg))
+            return true;
     }
-    return NULL;
+    return false;
+}
+
+static bool keep_first(const struct acl_rule *rule, void *arg)
+{
+    *(const struct acl_rule **)arg = rule;
+    return true;
 }
 
 /* ---- Prefixes ---- */
@@ -86,7 +95,8 @@ static void link_parents(struct matcher *matcher)
     }
 }
 
-static const struct acl_rule *find_prefix(const struct matcher *matcher, const char *path, size_t len)
+/* The index of the longest prefix that matches, or SIZE_MAX. */
+static size_t find_prefix(const struct matcher *matcher, const char *path, size_t len)
 {
     size_t low = 0, high = matcher->n_prefixes;
     while (low < high) {
@@ -100,21 +110,42 @@ static const struct acl_rule *find_prefix(const struct matcher *matcher, const c
     size_t at = low > 0 ? low - 1 : SIZE_MAX;
     while (at != SIZE_MAX && !is_prefix_of(&matcher->prefixes[at]->pattern, path, len))
         at = matcher->parents[at];
-    return at != SIZE_MAX ? matcher->prefixes[at] : NULL;
+    return at;
 }
 
 /* ---- Patterns with '+' ---- */
 
-static int compare_segments(const void *a, const void *b)
-{
-    const struct acl_rule *x = *(const struct acl_rule *const *)a, *y = *(const struct acl_rule *const *)b;
-    return compare_priority(&y->pattern, &x->pattern);
-}
+struct segment_link {
+    const struct acl_rule *rule;
+    struct segment_link *next;
+};
 
 static size_t segment_length(const char *at, const char *end)
 {
     const char *slash = memchr(at, '/', (size_t)(end - at));
     return (size_t)((slash != NULL ? slash : end) - at);
+}
+
+/* Whether one segment fits, in which each '*' matches any text. is_open: more may follow in the name. */
+static bool segment_fits_glob(const char *want, size_t want_len, const char *name, size_t len, bool is_open)
+{
+    char *glob = must_have(calloc(want_len + len + 3, 1)), *text = glob + want_len + 2;
+    memcpy(glob, want, want_len);
+    glob[want_len] = is_open ? '*' : '\0';
+    bool fits = glob_fits(glob, memcpy(text, name, len));
+    free(glob);
+    return fits;
+}
+
+static bool segment_fits(const struct rule_pattern *pattern, const char *want, size_t want_len, const char *name,
+                         size_t len)
+{
+    bool is_open = pattern->is_prefix && want + want_len == pattern->text + pattern->len;
+    if (pattern->has_globs && memchr(want, '*', want_len) != NULL)
+        return segment_fits_glob(want, want_len, name, len, is_open);
+    if (want_len == 1 && *want == '+' && !is_open)
+        return true;
+    return (is_open ? len >= want_len : len == want_len) && memcmp(want, name, want_len) == 0;
 }
 
 static bool segments_fit(const struct rule_pattern *pattern, const char *path, size_t len)
@@ -125,11 +156,10 @@ static bool segments_fit(const struct rule_pattern *pattern, const char *path, s
     for (;;) {
         size_t want_len = segment_length(want, want_end), path_len = segment_length(path, path_end);
         bool is_last = want + want_len == want_end;
-        bool is_plus = want_len == 1 && *want == '+';
-        if (is_last && pattern->is_prefix)
-            return path_len >= want_len && memcmp(want, path, want_len) == 0;
-        if (!is_plus && (want_len != path_len || memcmp(want, path, want_len) != 0))
+        if (!segment_fits(pattern, want, want_len, path, path_len))
             return false;
+        if (is_last && pattern->is_prefix)
+            return true;
         bool path_is_last = path + path_len == path_end;
         if (is_last || path_is_last)
             return is_last && path_is_last;
@@ -138,12 +168,66 @@ static bool segments_fit(const struct rule_pattern *pattern, const char *path, s
     }
 }
 
-static const struct acl_rule *find_segments(const struct matcher *matcher, const char *path, size_t len)
+static size_t chain_of(const struct matcher *matcher, size_t depth, const char *segment, size_t len)
 {
-    for (size_t i = 0; i < matcher->n_segments; i++)
-        if (segments_fit(&matcher->segments[i]->pattern, path, len))
-            return matcher->segments[i];
-    return NULL;
+    return (hash_of(segment, len) + depth) & (matcher->n_chains - 1);
+}
+
+/* Adds `weight` to the count of each chain that could hold the pattern, and returns the one with the least count. */
+static size_t weigh_chains(const struct matcher *matcher, const struct rule_pattern *pattern, size_t *counts,
+                           size_t weight)
+{
+    const char *end = pattern->text + pattern->len;
+    size_t best = matcher->n_chains, depth = 0, len;
+    for (const char *at = pattern->text; matcher->n_chains > 0 && at < end; at += len + 1, depth++) {
+        len = segment_length(at, end);
+        if (strcspn(at, "+*") < len || (pattern->is_prefix && at + len == end))
+            continue;
+        size_t chain = chain_of(matcher, depth, at, len);
+        counts[chain] += weight;
+        best = best == matcher->n_chains || counts[chain] < counts[best] ? chain : best;
+    }
+    return best;
+}
+
+/* Each rule goes into the chain of its rarest literal segment, so that a path meets few rules that it does not fit. */
+static void index_segments(struct matcher *matcher, struct arena *arena, const struct acl_rule *rules, size_t n)
+{
+    size_t *counts = must_have(calloc(2 * (matcher->n_chains + 1), sizeof *counts));
+    size_t *lengths = counts + matcher->n_chains + 1;
+    for (size_t i = 0; i < n; i++)
+        if (rules[i].pattern.kind == RULE_SEGMENTS)
+            weigh_chains(matcher, &rules[i].pattern, counts, 1);
+    for (size_t i = 0; i < n; i++) {
+        if (rules[i].pattern.kind != RULE_SEGMENTS)
+            continue;
+        size_t chain = weigh_chains(matcher, &rules[i].pattern, counts, 0);
+        const struct segment_link link = {&rules[i], matcher->segments[chain]};
+        matcher->segments[chain] = arena_dup(arena, &link, sizeof link);
+        if (++lengths[chain] > matcher->longest_chain)
+            matcher->longest_chain = lengths[chain];
+    }
+    free(counts);
+}
+
+static bool any_in_chain(const struct segment_link *link, const char *path, size_t len, rule_test *test, void *arg)
+{
+    for (; link != NULL; link = link->next)
+        if (segments_fit(&link->rule->pattern, path, len) && test(link->rule, arg))
+            return true;
+    return false;
+}
+
+/* A rule may be tested twice, if two segments of the path have the same hash. */
+static bool any_segments(const struct matcher *matcher, const char *path, size_t len, rule_test *test, void *arg)
+{
+    size_t depth = 0, n;
+    for (const char *at = path; matcher->n_chains > 0 && at <= path + len; at += n + 1, depth++) {
+        n = segment_length(at, path + len);
+        if (any_in_chain(matcher->segments[chain_of(matcher, depth, at, n)], path, len, test, arg))
+            return true;
+    }
+    return matcher->n_segments > 0 && any_in_chain(matcher->segments[matcher->n_chains], path, len, test, arg);
 }
 
 /* ---- All together ---- */
@@ -162,9 +246,19 @@ const struct acl_rule *matcher_better(const struct acl_rule *a, const struct acl
     return b != NULL && b->pattern.kind == RULE_EXACT ? b : better(a, b);
 }
 
+static bool keep_better(const struct acl_rule *rule, void *arg)
+{
+    const struct acl_rule **best = arg;
+    *best = better(*best, rule);
+    return false;
+}
+
 static const struct acl_rule *find_wild(const struct matcher *matcher, const char *path, size_t len)
 {
-    return better(find_prefix(matcher, path, len), find_segments(matcher, path, len));
+    size_t at = find_prefix(matcher, path, len);
+    const struct acl_rule *best = at != SIZE_MAX ? matcher->prefixes[at] : NULL;
+    any_segments(matcher, path, len, keep_better, &best);
+    return best;
 }
 
 /*
@@ -185,12 +279,26 @@ const struct acl_rule *matcher_find(const struct matcher *matcher, const char *p
 {
     size_t len = strlen(path);
     bool has_slash = as_list && len > 0 && path[len - 1] == '/';
-    const struct acl_rule *rule = find_exact(matcher, path, len);
-    if (rule == NULL && has_slash)
-        rule = find_exact(matcher, path, len - 1);
-    if (rule != NULL)
+    const struct acl_rule *rule = NULL;
+    if (any_exact(matcher, path, len, keep_first, &rule) ||
+        (has_slash && any_exact(matcher, path, len - 1, keep_first, &rule)))
         return rule;
     return has_slash ? find_wild_list(matcher, path, len) : find_wild(matcher, path, len);
+}
+
+static bool any_match(const struct matcher *matcher, const char *path, size_t len, rule_test *test, void *arg)
+{
+    for (size_t at = find_prefix(matcher, path, len); at != SIZE_MAX; at = matcher->parents[at])
+        if (test(matcher->prefixes[at], arg))
+            return true;
+    return any_exact(matcher, path, len, test, arg) || any_segments(matcher, path, len, test, arg);
+}
+
+bool matcher_any(const struct matcher *matcher, const char *path, bool as_list, rule_test *test, void *arg)
+{
+    size_t len = strlen(path);
+    return any_match(matcher, path, len, test, arg) ||
+           (as_list && len > 0 && path[len - 1] == '/' && any_match(matcher, path, len - 1, test, arg));
 }
 
 static bool fits(const struct rule_pattern *pattern, const char *path, size_t len)
@@ -206,34 +314,44 @@ bool pattern_matches(const struct rule_pattern *pattern, const char *path, bool 
     return fits(pattern, path, len) || (as_list && len > 0 && path[len - 1] == '/' && fits(pattern, path, len - 1));
 }
 
-static void count_kinds(const struct acl_rule *rules, size_t n, size_t counts[RULE_SEGMENTS + 1])
+/* The inner text serves as a path, in which only a wildcard matches a wildcard. */
+bool pattern_contains(const struct rule_pattern *outer, const struct rule_pattern *inner)
 {
+    return (outer->is_prefix || !inner->is_prefix) && fits(outer, inner->text, inner->len);
+}
+
+/* A power of two that leaves a hash table at least half empty; 0 for no entries. */
+static size_t table_size(size_t n)
+{
+    size_t size = n > 0 ? 2 : 0;
+    while (size < 2 * n)
+        size *= 2;
+    return size;
+}
+
+static void allocate_indexes(struct matcher *matcher, struct arena *arena, const struct acl_rule *rules, size_t n)
+{
+    size_t counts[RULE_SEGMENTS + 1] = {0};
     for (size_t i = 0; i < n; i++)
         counts[rules[i].pattern.kind]++;
+    *matcher = (struct matcher){.n_exact = table_size(counts[RULE_EXACT]), .n_segments = counts[RULE_SEGMENTS]};
+    matcher->n_chains = matcher->n_segments > FEW_SEGMENTS ? table_size(matcher->n_segments) : 0;
+    matcher->exact = arena_alloc(arena, (matcher->n_exact + 1) * sizeof *matcher->exact);
+    matcher->prefixes = arena_alloc(arena, (counts[RULE_PREFIX] + 1) * sizeof *matcher->prefixes);
+    matcher->parents = arena_alloc(arena, (counts[RULE_PREFIX] + 1) * sizeof *matcher->parents);
+    matcher->segments = arena_alloc(arena, (matcher->n_chains + 1) * sizeof *matcher->segments);
 }
 
 void matcher_build(struct matcher *matcher, struct arena *arena, const struct acl_rule *rules, size_t n)
 {
-    size_t counts[RULE_SEGMENTS + 1] = {0};
-    count_kinds(rules, n, counts);
-    *matcher = (struct matcher){0};
-    if (counts[RULE_EXACT] > 0)
-        for (matcher->n_exact = 2; matcher->n_exact < 2 * counts[RULE_EXACT];)
-            matcher->n_exact *= 2;
-    matcher->exact = arena_alloc(arena, (matcher->n_exact + 1) * sizeof *matcher->exact);
-    matcher->prefixes = arena_alloc(arena, (counts[RULE_PREFIX] + 1) * sizeof *matcher->prefixes);
-    matcher->parents = arena_alloc(arena, (counts[RULE_PREFIX] + 1) * sizeof *matcher->parents);
-    matcher->segments = arena_alloc(arena, (counts[RULE_SEGMENTS] + 1) * sizeof *matcher->segments);
+    allocate_indexes(matcher, arena, rules, n);
     for (size_t i = 0; i < n; i++) {
-        const struct acl_rule *rule = &rules[i];
-        if (rule->pattern.kind == RULE_EXACT)
-            add_exact(matcher, rule);
-        else if (rule->pattern.kind == RULE_PREFIX)
-            matcher->prefixes[matcher->n_prefixes++] = rule;
-        else
-            matcher->segments[matcher->n_segments++] = rule;
+        if (rules[i].pattern.kind == RULE_EXACT)
+            add_exact(matcher, &rules[i]);
+        else if (rules[i].pattern.kind == RULE_PREFIX)
+            matcher->prefixes[matcher->n_prefixes++] = &rules[i];
     }
     qsort(matcher->prefixes, matcher->n_prefixes, sizeof *matcher->prefixes, compare_prefixes);
-    qsort(matcher->segments, matcher->n_segments, sizeof *matcher->segments, compare_segments);
     link_parents(matcher);
+    index_segments(matcher, arena, rules, n);
 }

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * policy_private.h — what policy.c reads out of a text, policy_acl.c makes one ACL of, with policy_match.c to find the
- * rule for a path, and policy_decide.c decides by.
+ * policy_private.h — policy.c reads a text into rules, and policy_acl.c joins policies into one ACL. policy_decide.c
+ * decides a request: policy_match.c finds the rule that wins on its path, and policy_guards.c and policy_carry.c find
+ * the exceptions that hold against that rule.
  */
 #ifndef COFFER_CORE_POLICY_PRIVATE_H
 #define COFFER_CORE_POLICY_PRIVATE_H
@@ -24,6 +25,7 @@ struct rule_pattern {
     enum rule_kind kind;
     bool is_prefix;    /* there was a '*' at its end */
     bool is_filled;    /* it was a template */
+    bool has_globs;    /* a '*' inside it matches any part of a segment; only in the reading of a guard */
     size_t first_wild; /* where the first '+', or the '*', stands */
     size_t n_plus;
 };
@@ -44,6 +46,8 @@ struct rule {
     struct rule_pattern pattern;
     unsigned capabilities; /* CAP_DENY alone, if it is there */
     struct rule_limits limits;
+    bool is_shadowed;   /* a later JSON key replaces it, so its control group holds but it grants nothing */
+    bool is_usual;      /* the built-in default policy has a rule for this path */
     int64_t expires_ns; /* 0: never */
 };
 
@@ -58,6 +62,9 @@ struct policy {
     bool allows_slashes, allows_wildcards; /* in what takes the place of a template */
 };
 
+/* The name of the lowest one, which must not be CAP_ROOT. */
+const char *capability_name(unsigned capabilities);
+
 #define PARAMETER_NAME_MAX 255
 /* Lower case, as names of parameters are compared; false when it is too long to be one. */
 bool policy_fold_name(const char *name, char ret_folded[PARAMETER_NAME_MAX + 1]);
@@ -65,6 +72,9 @@ bool policy_fold_name(const char *name, char ret_folded[PARAMETER_NAME_MAX + 1])
 /* A rule's path as a pattern, of the arena. ERR_INVALID with Vault's sentence. */
 int policy_read_pattern(struct arena *arena, const char *path, struct rule_pattern *ret_pattern,
                         struct err *err) MUST_CHECK;
+
+/* Sets what follows from text, len, is_prefix and has_globs. */
+void pattern_find_wildcards(struct rule_pattern *pattern);
 
 /* Whether some path that begins with the prefix could fit the pattern. */
 bool pattern_touches(const struct rule_pattern *pattern, const char *prefix);
@@ -118,20 +128,43 @@ struct acl_rule {
         const json_t *factors; /* owned by the policy; or NULL */
     } * grants;
     size_t n_grants;
+    bool is_usual, is_shadowed;     /* as in struct rule; is_usual also if the default policy has it */
+    const struct acl_rule *written; /* only in struct guards: the rule that this is a reading of */
 };
 
-/* Finds the rule that decides: hashed exact patterns, a forest of prefixes, and the few with '+' one by one. */
+/* A guard is a rule that denies, or has a control group. */
+static inline bool rule_is_guard(const struct acl_rule *rule)
+{
+    return rule->capabilities == CAP_DENY || rule->limits.controlled != 0;
+}
+
+/* What a rule says to a request that needs one of these capabilities. */
+static inline enum acl_reason rule_reason(const struct acl_rule *rule, unsigned capabilities)
+{
+    if (rule->capabilities & capabilities)
+        return ACL_ALLOWED;
+    return rule->capabilities == CAP_DENY ? ACL_DENIED : ACL_MISSING_CAPABILITY;
+}
+
+/* The rule that wins on the verdict's path as it is written, or NULL. */
+static inline const struct acl_rule *verdict_grant(const struct acl_verdict *verdict)
+{
+    return verdict->carry.grant != NULL ? verdict->carry.grant : verdict->rule;
+}
+
+/* Finds the rule that decides: hashed exact patterns, a forest of prefixes, and those with '+' by one segment. */
 struct matcher {
     const struct acl_rule **exact; /* open addressing; n_exact is a power of two, or 0 */
     size_t n_exact;
     const struct acl_rule **prefixes; /* sorted */
     size_t *parents;                  /* of each the longest other that is a prefix of it; SIZE_MAX for none */
     size_t n_prefixes;
-    const struct acl_rule **segments; /* the one that wins comes first */
-    size_t n_segments;
+    struct segment_link **segments; /* chains, by the hash of a literal segment; the last has rules without one */
+    size_t n_chains;                /* without that last one; a power of two, or 0 */
+    size_t n_segments, longest_chain;
 };
 
-/* Indexes rules, each pattern once; all memory is the arena's. */
+/* Indexes rules, for matcher_find() each pattern once; all memory is the arena's. */
 void matcher_build(struct matcher *matcher, struct arena *arena, const struct acl_rule *rules, size_t n);
 /* NULL when no rule fits. as_list: a rule for the path without its last '/' counts too. */
 const struct acl_rule *matcher_find(const struct matcher *matcher, const char *path, bool as_list);
@@ -139,6 +172,70 @@ const struct acl_rule *matcher_find(const struct matcher *matcher, const char *p
 const struct acl_rule *matcher_better(const struct acl_rule *a, const struct acl_rule *b);
 /* Whether the pattern matches, even if another rule would win. */
 bool pattern_matches(const struct rule_pattern *pattern, const char *path, bool as_list);
+
+/* Whether the pattern `outer` matches every path that `inner` does. */
+bool pattern_contains(const struct rule_pattern *outer, const struct rule_pattern *inner);
+typedef bool rule_test(const struct acl_rule *rule, void *arg);
+/* Calls test() for the rules that match, until it returns true. Returns whether it did. */
+bool matcher_any(const struct matcher *matcher, const char *path, bool as_list, rule_test *test, void *arg);
+
+/* ---- policy_guards.c ---- */
+
+/* A whole path, and the mount that serves it. */
+struct acl_place {
+    const char *path;
+    size_t mount_len;           /* with its namespace */
+    const struct route *routes; /* NULL if there is no mount, or a plugin */
+    bool keeps_case;            /* despite ROUTE_FOLDS */
+};
+
+/* Each guard of an ACL as it is written, and as it may have been meant. */
+struct guards {
+    struct acl_rule *readings; /* their limits are borrowed; the last n_folded are in lower case */
+    size_t n, n_folded;
+    struct matcher matcher, folded;
+};
+
+void guards_build(struct guards *guards, struct arena *arena, const struct acl_rule *rules, size_t n);
+/* Like matcher_any(), for the readings that apply at this place. They live as long as the guards and the arena. */
+bool guards_any(const struct guards *guards, struct arena *arena, const struct acl_place *place, bool as_list,
+                rule_test *test, void *arg);
+/* Whether a reading beats the rule that wins among the written ones. */
+bool guard_beats(const struct acl_rule *reading, const struct acl_rule *winner);
+/* Whether a rule inside the reading outranks it on this path, and grants the capability. */
+bool guard_is_lifted(const struct acl_rule *reading, const struct matcher *matcher, const char *path,
+                     unsigned capability);
+/* The pattern with the first segment of the place's ROUTE_IMPLIED row behind the mount; NULL if it needs none. */
+const char *guard_implied_path(struct arena *arena, const struct acl_place *place, const struct rule_pattern *pattern);
+
+/* ---- policy_place.c ---- */
+
+/* Finds the mount of a whole path, in whichever namespace. */
+int acl_place_find(struct request *req, const char *path, struct acl_place *ret_place) MUST_CHECK;
+/* The place of a routed request's own path. It reads no storage. */
+struct acl_place acl_place_of_request(const struct request *req, const char *path);
+/* The place of `path` in a mount of the request's namespace. */
+struct acl_place acl_place_in(struct request *req, const struct mount *mount, const char *path);
+/* The row that serves a request with this capability, or NULL. */
+const struct route *acl_place_route(const struct acl_place *place, unsigned capability);
+/* The same place with another path below its mount. */
+struct acl_place acl_place_at(struct arena *arena, const struct acl_place *place, const char *below);
+
+/* ---- policy_carry.c ---- */
+
+/* One capability that is asked for at a place. */
+struct inquiry {
+    struct request *req;
+    const struct acl *acl;
+    struct acl_place place;
+    const struct route *route; /* or NULL */
+    unsigned capability;
+    bool as_list;
+    struct arena *arena; /* set by apply_exceptions() */
+};
+
+/* verdict->rule grants the capability. Restricts the verdict by the exceptions that hold against that rule. */
+void apply_exceptions(struct inquiry inquiry, struct acl_verdict *verdict);
 
 /* ---- policy_parameters.c ---- */
 
@@ -148,6 +245,9 @@ const char *parameter_refused(const struct rule_limits *limits, const struct fie
 /* ---- policy_decide.c ---- */
 
 unsigned capability_for(enum operation operation);
+/* What the rules say to one capability, before the limits on parameters and wrapping, and without the ceiling. */
+struct acl_verdict acl_rule_on(struct request *req, const struct acl *acl, const char *path, unsigned capability,
+                               bool as_list);
 
 /* ---- policy_values.c: listed is an array of a rule, not empty; field is NULL for a value that is taken as it is ----
  */
@@ -186,7 +286,9 @@ struct acl {
     int64_t expires_ns;     /* of the policy or rule that ends first; 0: none does */
     struct acl_rule *rules; /* sorted by pattern, each once */
     size_t n_rules;
+    size_t n_shadowed; /* these follow the n_rules, and are only in `guards` */
     struct matcher matcher;
+    struct guards guards;
     struct acl_source *awaiting;    /* rules that await values, */
     struct acl_template *templates; /* and what of them is to be filled */
     size_t n_templates;

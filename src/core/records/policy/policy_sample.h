@@ -10,11 +10,20 @@
 
 /* The path as the rule spells it. */
 const char *sample_of_rule(struct arena *arena, const struct rule_pattern *pattern);
-/* Converts a route's path: "role/:name/secret-id" becomes "role/+/secret-id". */
-const char *sample_of_route(struct arena *arena, const char *route);
-/* Fills the sample's wildcards from the pattern: "a/+/c*" and "+/b/cd/e" give "a/b/cd/e". They need not overlap. */
-const char *sample_narrow(struct arena *arena, const char *sample, const char *pattern);
+/* The most general path that two rules share, or NULL if there is none: "a/+/c*" and "+/b/cd/e" give "a/b/cd/e". */
+const char *sample_overlap(struct arena *arena, const char *a, const char *b);
+/* The most general path that the sample shares with a route of a mount, or NULL. */
+const char *sample_on_route(struct arena *arena, const char *sample, const struct acl_place *mount,
+                            const struct route *route);
 /* The router rejects wildcards and templates in names, so this replaces their characters with 'x'. */
 const char *sample_for_router(struct arena *arena, const char *sample);
+/* Whether the router takes a sample, without its mount, to this row. */
+bool sample_has_route(struct arena *arena, const char *below, const struct route *routes, const struct route *route);
+/*
+ * Sets `value` in the object `samples`, for each path of the mount beyond its own that an exception may reach. Returns
+ * the work done, in comparisons of two rules.
+ */
+size_t sample_add_reached(struct arena *arena, const struct acl_place *mount, const struct rule_pattern *pattern,
+                          json_t *samples, json_t *value);
 
 #endif

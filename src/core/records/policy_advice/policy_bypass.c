@@ -43,36 +43,28 @@ void linter_warn(struct linter *linter, const char *fmt, ...)
         json_array_append_new(linter->warnings, json_string(text));
 }
 
-/* The name of one of the capabilities. */
-static const char *name_of(struct linter *linter, unsigned capabilities)
-{
-    json_t *names = capability_list(capabilities & -capabilities);
-    const char *name = arena_strdup(&linter->arena, json_string_value(json_array_get(names, 0)));
-    json_decref(names);
-    return name;
-}
-
 /* ---- One capability that does the job of another ---- */
 
-void linter_check_equivalent(struct linter *linter, const struct acl_rule *rule, unsigned controlled, unsigned other)
+/* Warns if the rule controls the capability `controlled`, but grants `other` freely. */
+static void check_equivalent(struct linter *linter, const struct acl_rule *rule, unsigned controlled, unsigned other)
 {
     if (!(controlled_by(rule) & controlled) || !(granted_freely_by(rule) & other))
         return;
-    const char *free_name = name_of(linter, granted_freely_by(rule) & other);
+    const char *free_name = capability_name(granted_freely_by(rule) & other);
     linter_warn(linter,
                 "The rule for \"%s\" requires approval for %s, but allows %s without. Add \"%s\" to "
                 "controlled_capabilities.",
-                sample_of_rule(&linter->arena, &rule->pattern), name_of(linter, controlled_by(rule) & controlled),
+                sample_of_rule(&linter->arena, &rule->pattern), capability_name(controlled_by(rule) & controlled),
                 free_name, free_name);
 }
 
 static void check_capabilities(struct linter *linter, const struct acl_rule *rule)
 {
     const char *path = rule->pattern.text;
-    linter_check_equivalent(linter, rule, CAP_UPDATE, CAP_PATCH);
-    linter_check_equivalent(linter, rule, CAP_LIST, CAP_SCAN);
+    check_equivalent(linter, rule, CAP_UPDATE, CAP_PATCH);
+    check_equivalent(linter, rule, CAP_LIST, CAP_SCAN);
     if (str_starts_with(path, "sys/") || str_starts_with(path, "identity/")) /* most of these create with update */
-        linter_check_equivalent(linter, rule, CAP_CREATE, CAP_UPDATE);
+        check_equivalent(linter, rule, CAP_CREATE, CAP_UPDATE);
 }
 
 /* ---- Another rule that wins where both match ---- */
@@ -81,22 +73,21 @@ static void check_precedence(struct linter *linter, const struct acl_rule *rule,
 {
     bool is_denial = rule->capabilities == CAP_DENY;
     unsigned escaped = (is_denial ? ~0u : controlled_by(rule)) & granted_freely_by(other) & ~(unsigned)CAP_SUDO;
-    if (escaped == 0 || linter_is_default(linter, other))
+    if (escaped == 0 || linter_is_default(linter, other) || pattern_contains(&other->pattern, &rule->pattern))
         return;
     const char *path = sample_of_rule(&linter->arena, &rule->pattern);
     const char *other_path = sample_of_rule(&linter->arena, &other->pattern);
-    const char *overlap = sample_narrow(&linter->arena, path, other_path);
-    if (!pattern_matches(&rule->pattern, overlap, false) || !pattern_matches(&other->pattern, overlap, false) ||
-        linter_winner(linter, overlap, false) != other)
+    const char *overlap = sample_overlap(&linter->arena, path, other_path);
+    if (overlap == NULL || linter_winner(linter, overlap, false) != other)
         return;
-    bool is_within = pattern_matches(&rule->pattern, other_path, false);
+    bool is_within = pattern_contains(&rule->pattern, &other->pattern);
     if (!is_denial)
         linter_warn(
             linter, "The rule for \"%s\" allows %s without approval: it %s \"%s\", whose control group does not apply.",
-            other_path, name_of(linter, escaped), is_within ? "is more specific than" : "takes precedence over", path);
+            other_path, capability_name(escaped), is_within ? "is more specific than" : "takes precedence over", path);
     else if (!is_within) /* a grant within a denial is an exception, and is meant */
         linter_warn(linter, "The rule for \"%s\" allows %s on \"%s\": it takes precedence over the denial of \"%s\".",
-                    other_path, name_of(linter, escaped), overlap, path);
+                    other_path, capability_name(escaped), overlap, path);
 }
 
 static void check_rivals(struct linter *linter, const struct acl_rule *rule)
@@ -111,23 +102,10 @@ static void check_rivals(struct linter *linter, const struct acl_rule *rule)
 
 /* ---- All rules ---- */
 
-/* A listing shows these names with a final slash, but requests for them have none. */
-static void check_final_slash(struct linter *linter, const struct acl_rule *rule)
-{
-    static const char *const directories[] = {"sys/namespaces/", "sys/mounts/", "sys/auth/"};
-    const char *path = sample_of_rule(&linter->arena, &rule->pattern);
-    for (size_t i = 0; i < sizeof directories / sizeof directories[0]; i++) {
-        const char *at = strstr(path, directories[i]);
-        if (at != NULL && strcmp(at, directories[i]) != 0 && path[strlen(path) - 1] == '/')
-            linter_warn(linter, "The rule for \"%s\" does not apply to requests without the final slash.", path);
-    }
-}
-
 static void check_controlled(struct linter *linter, const struct acl_rule *rule)
 {
     if (controlled_by(rule) == 0)
         return;
-    check_final_slash(linter, rule);
     check_capabilities(linter, rule);
     check_rivals(linter, rule);
     linter_check_second_paths(linter, rule);
@@ -138,7 +116,6 @@ static void check_denial(struct linter *linter, const struct acl_rule *rule)
 {
     if (rule->capabilities != CAP_DENY)
         return;
-    check_final_slash(linter, rule);
     check_rivals(linter, rule);
     if (!linter->closes_second_path[rule - linter->acl->rules])
         linter_check_second_paths(linter, rule);

@@ -5,17 +5,13 @@
 
 #include "core/records/policy/policy.h"
 
-/* A mount's path in its namespace, and its route table. */
-struct mount_routes {
-    const char *path;
-    const struct route *routes;
-    bool keeps_case; /* despite ROUTE_FOLDS */
-};
+struct acl_place;
 
 struct bypass_search {
-    struct policy *policy;         /* parsed without a namespace */
-    struct policy *default_policy; /* which nearly every token has too; or NULL */
-    const struct mount_routes *mounts;
+    struct request *req;
+    struct policy *policy;          /* parsed without a namespace */
+    struct policy *default_policy;  /* which nearly every token has too; or NULL */
+    const struct acl_place *mounts; /* their paths are without a namespace, too */
     size_t n_mounts;
     int64_t now_ns;
 };

@@ -32,8 +32,6 @@ const struct acl_rule *linter_winner(struct linter *linter, const char *sample, 
 /* Whether the rule comes from the default policy alone. */
 bool linter_is_default(const struct linter *linter, const struct acl_rule *rule);
 void linter_warn(struct linter *linter, const char *fmt, ...) PRINTF_LIKE(2, 3);
-/* Warns if the rule controls the capability `controlled`, but grants `other` freely. */
-void linter_check_equivalent(struct linter *linter, const struct acl_rule *rule, unsigned controlled, unsigned other);
 
 /* policy_second_paths.c: for a rule that denies or has a control group. */
 void linter_check_second_paths(struct linter *linter, const struct acl_rule *rule);

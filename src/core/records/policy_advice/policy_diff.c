@@ -4,11 +4,10 @@
 
 #include <string.h>
 
-#include "base/buf.h"
 #include "base/json.h"
 #include "config/control_group.h"
 #include "core/records/policy_advice/policy_explain.h"
-#include "core/records/policy/policy_private.h"
+#include "core/records/policy/policy_sample.h"
 
 #define PAIRS_MAX 10000 /* pairs of rules that are tested for overlap */
 
@@ -17,11 +16,11 @@ struct versions {
 };
 
 struct comparison {
+    struct request *req;
     struct versions actual;
     struct versions generic; /* with templates left unfilled; the sample paths come from these */
     json_t *changes;
     struct arena arena;
-    struct buf path;
     size_t n_pairs;
 };
 
@@ -42,15 +41,14 @@ static json_t *names_of(unsigned capabilities)
 
 /* For each of these capabilities whose approvers change: {"before", "after"}, each null for nobody. NULL if none does.
  */
-static json_t *approval_changes(const struct versions *acls, const char *path, unsigned capabilities)
+static json_t *approval_changes(struct request *req, const struct versions *acls, const char *path,
+                                unsigned capabilities)
 {
-    const struct acl_rule *old = matcher_find(&acls->before->matcher, path, true);
-    const struct acl_rule *new = matcher_find(&acls->after->matcher, path, true);
-    json_t *names = names_of(capabilities), *changes = NULL;
-    for (size_t i = 0; i < json_array_size(names); i++) {
-        const char *name = json_string_value(json_array_get(names, i));
-        json_t *a = control_group_select(old != NULL ? old->limits.factors : NULL, name);
-        json_t *b = control_group_select(new != NULL ? new->limits.factors : NULL, name);
+    json_t *changes = NULL;
+    for (unsigned rest = capabilities & ~(unsigned)CAP_ROOT; rest != 0; rest &= rest - 1) {
+        const char *name = capability_name(rest);
+        json_t *a = control_group_select(acl_rule_on(req, acls->before, path, rest & -rest, true).factors, name);
+        json_t *b = control_group_select(acl_rule_on(req, acls->after, path, rest & -rest, true).factors, name);
         if (!json_equal(a, b)) {
             changes = changes != NULL ? changes : json_object();
             json_object_set_new(changes, name,
@@ -60,17 +58,16 @@ static json_t *approval_changes(const struct versions *acls, const char *path, u
         json_decref(a);
         json_decref(b);
     }
-    json_decref(names);
     return changes;
 }
 
 static void compare_at(struct comparison *comparison, const char *path)
 {
     const struct versions *acls = strstr(path, "{{") != NULL ? &comparison->generic : &comparison->actual;
-    unsigned before = acl_capabilities_if_approved(acls->before, path, true) & ~(unsigned)CAP_DENY;
-    unsigned after = acl_capabilities_if_approved(acls->after, path, true) & ~(unsigned)CAP_DENY;
+    unsigned before = acl_capabilities_if_approved(comparison->req, acls->before, path, true) & ~(unsigned)CAP_DENY;
+    unsigned after = acl_capabilities_if_approved(comparison->req, acls->after, path, true) & ~(unsigned)CAP_DENY;
     bool differ = (before & after) != 0 && restrictions_differ(acls, path);
-    json_t *approvals = approval_changes(acls, path, after);
+    json_t *approvals = approval_changes(comparison->req, acls, path, after);
     if (before != after || differ || approvals != NULL)
         json_object_set_new(comparison->changes, path,
                             json_pack("{s:o, s:o, s:b, s:o*}", "gained", names_of(after & ~before), "lost",
@@ -88,46 +85,26 @@ static bool ends_at_segment(const struct acl *acl, const char *path)
  * Compares the ACLs at a sample path. The sample of a prefix rule may be matched by a more specific rule that ends in
  * '+'. The prefix rule then still decides one level deeper, so that path is compared too.
  */
-static void compare_sample(struct comparison *comparison, bool is_prefix)
+static void compare_sample(struct comparison *comparison, const char *path, bool is_prefix)
 {
-    buf_puts(&comparison->path, is_prefix ? "*" : "");
-    const char *path = buf_str(&comparison->path);
     compare_at(comparison, path);
     if (is_prefix &&
-        (ends_at_segment(comparison->generic.before, path) || ends_at_segment(comparison->generic.after, path))) {
-        buf_puts(&comparison->path, "/*");
-        compare_at(comparison, buf_str(&comparison->path));
-    }
-}
-
-/* Takes the more specific segment at each position: "a/+/c" and "+/b/" give "a/b/c". */
-static void merge_segments(struct buf *path, const char *a, const char *b)
-{
-    for (;;) {
-        size_t a_len = strcspn(a, "/"), b_len = strcspn(b, "/");
-        bool takes_b = b_len > a_len || (b_len == 1 && a_len == 1 && *a == '+');
-        buf_put(path, takes_b ? b : a, takes_b ? b_len : a_len);
-        if (a[a_len] == '\0' && b[b_len] == '\0')
-            return;
-        buf_puts(path, "/");
-        a += a_len + (a[a_len] == '/');
-        b += b_len + (b[b_len] == '/');
-    }
+        (ends_at_segment(comparison->generic.before, path) || ends_at_segment(comparison->generic.after, path)))
+        compare_at(comparison, arena_join(&comparison->arena, path, "/*", NULL));
 }
 
 /* With '+', two rules can overlap although neither contains the other. */
 static void compare_overlaps(struct comparison *comparison, const struct acl *acl, const struct rule_pattern *a)
 {
+    const char *sample = sample_of_rule(&comparison->arena, a);
     for (size_t i = 0; i < acl->n_rules && comparison->n_pairs < PAIRS_MAX; i++) {
         const struct rule_pattern *b = &acl->rules[i].pattern;
         if (a->kind != RULE_SEGMENTS && b->kind != RULE_SEGMENTS)
             continue;
         comparison->n_pairs++;
-        buf_clear(&comparison->path);
-        merge_segments(&comparison->path, a->text, b->text);
-        const char *path = buf_str(&comparison->path);
-        if (pattern_matches(a, path, false) && pattern_matches(b, path, false))
-            compare_sample(comparison, a->is_prefix && b->is_prefix);
+        const char *path = sample_overlap(&comparison->arena, sample, sample_of_rule(&comparison->arena, b));
+        if (path != NULL)
+            compare_sample(comparison, path, a->is_prefix && b->is_prefix);
     }
 }
 
@@ -148,9 +125,7 @@ static int compare_rules(struct request *req, struct comparison *comparison, con
         compare_at(comparison, closure_glob(&comparison->arena, acl->templates[i].text));
     for (size_t i = 0; i < acl->n_rules && (rc = request_in_time(req)) == OK; i++) {
         const struct rule_pattern *pattern = &acl->rules[i].pattern;
-        buf_clear(&comparison->path);
-        buf_puts(&comparison->path, pattern->text);
-        compare_sample(comparison, pattern->is_prefix);
+        compare_sample(comparison, sample_of_rule(&comparison->arena, pattern), pattern->is_prefix);
         if (pattern->kind != RULE_EXACT && is_from(&acl->rules[i], name))
             compare_overlaps(comparison, acl, pattern);
     }
@@ -188,12 +163,11 @@ static void comparison_close(struct comparison *comparison)
     acl_unref(comparison->generic.after);
     json_decref(comparison->changes);
     arena_close(&comparison->arena);
-    buf_close(&comparison->path);
 }
 
 int policy_changes(struct request *req, struct principal *principal, struct policy *draft, json_t **ret_changes)
 {
-    struct comparison comparison = {.changes = json_object()};
+    struct comparison comparison = {.req = req, .changes = json_object()};
     arena_init(&comparison.arena);
     int rc = load_acls(req, principal, draft, &comparison);
     if (rc == OK)

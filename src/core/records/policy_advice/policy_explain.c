@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/buf.h"
 #include "base/glob.h"
 #include "base/json.h"
 #include "config/control_group.h"
@@ -64,21 +65,30 @@ json_t *acl_describe_approval(const json_t *factors, const char *capability)
     return text;
 }
 
-json_t *acl_approvals(const struct acl *acl, const char *path)
+json_t *acl_approvals(struct request *req, const struct acl *acl, const char *path)
 {
-    const struct acl_rule *rule = acl->is_root ? NULL : matcher_find(&acl->matcher, path, true);
-    unsigned held = rule != NULL && rule->limits.controlled != 0
-                        ? acl_capabilities_if_approved(acl, path, true) & rule->limits.controlled & ~CAP_SUBSCRIBE
-                        : 0;
-    if (held == 0)
-        return NULL;
-    json_t *names = capability_list(held), *approvals = json_object();
-    for (size_t i = 0; i < json_array_size(names); i++) {
-        const char *name = json_string_value(json_array_get(names, i));
-        json_object_set_new(approvals, name, acl_describe_approval(rule->limits.factors, name));
+    unsigned held =
+        acl_capabilities_if_approved(req, acl, path, true) & ~(unsigned)(CAP_SUBSCRIBE | CAP_ROOT | CAP_DENY);
+    json_t *approvals = NULL;
+    for (; held != 0; held &= held - 1) {
+        const char *name = capability_name(held);
+        json_t *text = acl_describe_approval(acl_rule_on(req, acl, path, held & -held, true).factors, name);
+        if (text != NULL)
+            json_object_set_new(approvals = approvals != NULL ? approvals : json_object(), name, text);
     }
-    json_decref(names);
     return approvals;
+}
+
+/* {"beats", "read_as", "first_path", "first_operation"}; NULL if the rule wins on the path as it is written. */
+static json_t *describe_carry(const struct acl_decision *decision)
+{
+    const struct acl_carry *carry = &decision->verdict.carry;
+    if (carry->grant == NULL)
+        return NULL;
+    return json_pack("{s:o*, s:o*, s:o*, s:s*}", "beats", rule_path(decision, carry->grant), "read_as",
+                     carry->read_as != NULL ? as_written(decision, carry->read_as, false) : NULL, "first_path",
+                     carry->first_path != NULL ? as_written(decision, carry->first_path, false) : NULL,
+                     "first_operation", carry->first_path != NULL ? operation_name(carry->first_operation) : NULL);
 }
 
 json_t *acl_deciding_rule(const struct acl_decision *decision)
@@ -88,16 +98,16 @@ json_t *acl_deciding_rule(const struct acl_decision *decision)
     if (decision->acl->is_root)
         return json_pack("{s:[s]}", "policies", "root");
     if (verdict->closure != NULL)
-        return json_pack("{s:o*, s:[s]}", "rule", as_written(decision, verdict->closure->glob, false), "policies",
-                         verdict->closure->policy);
+        return json_pack("{s:o*, s:[s], s:o*}", "rule", as_written(decision, verdict->closure->glob, false), "policies",
+                         verdict->closure->policy, "carried_over", describe_carry(decision));
     if (rule == NULL)
         return json_object();
     unsigned decisive = verdict->allowed ? capability_for(decision->operation) : rule->capabilities & CAP_DENY;
     json_t *approval = acl_describe_approval(verdict->factors, operation_name(decision->operation));
     bool has_parameter = verdict->reason == ACL_PARAMETER && strlen(verdict->parameter) <= PARAMETER_NAME_MAX;
-    return json_pack("{s:o*, s:o, s:o*, s:o*}", "rule", rule_path(decision, rule), "policies",
+    return json_pack("{s:o*, s:o, s:o*, s:o*, s:o*}", "rule", rule_path(decision, rule), "policies",
                      policies_of(rule, decisive), "parameter", has_parameter ? json_string(verdict->parameter) : NULL,
-                     "approval", approval);
+                     "approval", approval, "carried_over", describe_carry(decision));
 }
 
 bool acl_has_ceiling(const struct acl *acl)
@@ -109,7 +119,7 @@ bool acl_verdict_is_restricted(const struct acl_verdict *verdict)
 {
     if (verdict->rule == NULL)
         return false;
-    const struct rule_limits *limits = &verdict->rule->limits;
+    const struct rule_limits *limits = &verdict_grant(verdict)->limits;
     return limits->allowed != NULL || limits->denied != NULL || limits->required != NULL || limits->min_wrap_s > 0 ||
            limits->max_wrap_s > 0 || limits->page_limit > 0 || limits->names_filter != NULL;
 }
@@ -119,9 +129,11 @@ bool acl_verdict_is_restricted(const struct acl_verdict *verdict)
  */
 static const char *missing_capability(const struct acl_decision *decision)
 {
+    const struct acl_carry *carry = &decision->verdict.carry;
+    const enum operation operation = carry->first_path != NULL ? carry->first_operation : decision->operation;
     const unsigned write = CAP_CREATE | CAP_UPDATE;
-    bool lacks_both = (capability_for(decision->operation) & write) && !(decision->verdict.rule->capabilities & write);
-    return lacks_both ? "create or update" : operation_name(decision->operation);
+    bool lacks_both = (capability_for(operation) & write) && !(decision->verdict.rule->capabilities & write);
+    return lacks_both ? "create or update" : operation_name(operation);
 }
 
 static json_t *wrapping_message(const char *rule, const struct rule_limits *limits)
@@ -172,6 +184,26 @@ static json_t *decision_message(const struct acl_decision *decision, const json_
                                               : "this path needs no rule of its own, but checks other rights");
 }
 
+/* Takes over the reference to `message`. */
+static json_t *with_carry(json_t *message, const json_t *carry)
+{
+    const char *read_as = json_str(carry, "read_as", NULL), *first_path = json_str(carry, "first_path", NULL);
+    struct buf text = BUF_INIT;
+    if (carry == NULL || message == NULL)
+        return message;
+    buf_puts(&text, json_string_value(message));
+    if (read_as != NULL)
+        buf_printf(&text, "; it is read as \"%s\"", read_as);
+    if (first_path != NULL)
+        buf_printf(&text, "; this is a second path to \"%s\"", first_path);
+    else if (read_as == NULL)
+        buf_printf(&text, "; it beats the rule for \"%s\"", json_str(carry, "beats", "?"));
+    json_decref(message);
+    message = json_string(buf_str(&text));
+    buf_close(&text);
+    return message;
+}
+
 static json_t *capabilities_of(const struct acl_rule *rule)
 {
     return rule->capabilities != 0 ? capability_list(rule->capabilities) : json_array();
@@ -183,11 +215,13 @@ static json_t *describe_decision(const struct acl_decision *decision)
     json_t *data = acl_deciding_rule(decision);
     json_object_set_new(data, "allowed", json_boolean(verdict->allowed));
     json_object_set_new(data, "reason", json_string(acl_reason_name(verdict->reason)));
-    json_object_set_new(data, "message", decision_message(decision, data));
+    json_object_set_new(data, "message",
+                        with_carry(decision_message(decision, data), json_map_at(data, "carried_over")));
     if (verdict->rule != NULL) {
         json_object_set_new(data, "capabilities", capabilities_of(verdict->rule));
         /* Clients suggest a more specific rule unless it would drop restrictions, such as a control group. */
-        bool is_restricted = acl_verdict_is_restricted(verdict) || verdict->rule->limits.factors != NULL;
+        bool is_restricted =
+            acl_verdict_is_restricted(verdict) || verdict->rule->limits.factors != NULL || verdict->carry.grant != NULL;
         json_object_set_new(data, "restricted", json_boolean(is_restricted));
     }
     return data;
@@ -207,7 +241,10 @@ json_t *acl_explain_to_holder(const struct acl_decision *decision)
 static void add_overridden(const struct acl_decision *decision, const struct acl_rule *rule, json_t *list)
 {
     for (const struct grant *grant = rule->grants; grant < rule->grants + rule->n_grants; grant++) {
-        unsigned in_force = rule == decision->verdict.rule ? rule->capabilities : 0;
+        unsigned in_force = rule == decision->verdict.rule ||
+                                    (rule == verdict_grant(&decision->verdict) && decision->verdict.factors != NULL)
+                                ? rule->capabilities
+                                : 0;
         if ((grant->capabilities & ~in_force) != 0)
             json_array_append_new(list, json_pack("{s:o*, s:s, s:o}", "rule", rule_path(decision, rule), "policy",
                                                   grant->policy, "capabilities", capability_list(grant->capabilities)));

@@ -18,8 +18,8 @@ const char *acl_reason_name(enum acl_reason reason);
 /* Whose approval a capability needs: "2 of security". NULL if no factor controls it. */
 json_t *acl_describe_approval(const json_t *factors, const char *capability);
 /* The same for each operation that is allowed at the path only after approval, by its name. NULL if there is none. */
-json_t *acl_approvals(const struct acl *acl, const char *path);
-/* {"rule", "policies", "parameter", "approval"}, each only if it applies. */
+json_t *acl_approvals(struct request *req, const struct acl *acl, const char *path);
+/* {"rule", "policies", "parameter", "approval", "carried_over"}, each only if it applies. */
 json_t *acl_deciding_rule(const struct acl_decision *decision);
 /*
  * Explains a decision to the token's holder: the reason, the rule, its capabilities and a message, but no policy names.

@@ -8,8 +8,8 @@
 #include "core/engine/request.h"
 #include "core/records/mount/mount.h"
 #include "core/records/namespace/namespace.h"
+#include "core/records/policy/policy_private.h"
 #include "core/records/policy_advice/policy_bypass.h"
-#include "core/records/policy_advice/policy_foreign.h"
 
 static bool is_visible(struct request *req, const struct mount *mount, const struct acl *viewer)
 {
@@ -44,13 +44,14 @@ static json_t *lint_paths(struct request *req, const char *text, const struct ac
 static void list_routes(struct request *req, const struct acl *viewer, struct bypass_search *search)
 {
     const struct mount *was = req->mount;
-    struct mount_routes *mounts = arena_alloc(&req->arena, mount_table_count(req->mounts) * sizeof *mounts);
+    struct acl_place *mounts = arena_alloc(&req->arena, mount_table_count(req->mounts) * sizeof *mounts);
     for (size_t i = 0; i < mount_table_count(req->mounts); i++) {
         const struct mount *mount = req->mount = mount_table_at(req->mounts, i);
         if (mount->engine != NULL && mount->engine->external == NULL &&
             (mount->engine->kind == ENGINE_SYSTEM || is_visible(req, mount, viewer)))
-            mounts[search->n_mounts++] = (struct mount_routes){
-                mount->path, request_routes(req), mount->engine->keeps_case != NULL && mount->engine->keeps_case(req)};
+            mounts[search->n_mounts++] =
+                (struct acl_place){mount->path, strlen(mount->path), request_routes(req),
+                                   mount->engine->keeps_case != NULL && mount->engine->keeps_case(req)};
     }
     req->mount = was;
     search->mounts = mounts;
@@ -68,7 +69,7 @@ static struct policy *parse(const char *name, const char *text)
 static bool add_bypasses(struct request *req, const char *text, const char *default_text, const struct acl *viewer,
                          json_t *warnings)
 {
-    struct bypass_search search = {.policy = parse("draft", text), .now_ns = request_time_ns(req)};
+    struct bypass_search search = {.req = req, .policy = parse("draft", text), .now_ns = request_time_ns(req)};
     json_t *of_control_groups = json_array(), *of_denials = json_array();
     request_own(req, of_control_groups);
     request_own(req, of_denials);
@@ -95,8 +96,7 @@ int policy_findings(struct request *req, const struct policy_record *record, str
         return rc;
     ret->warnings = lint_paths(req, record->text, viewer);
     request_own(req, ret->warnings);
-    ret->is_serious = add_bypasses(req, record->text, usual.text, viewer, ret->warnings) ||
-                      policy_has_repeated_key(record->text, &(struct err){0});
+    ret->is_serious = add_bypasses(req, record->text, usual.text, viewer, ret->warnings);
     acl_unref(viewer);
     return OK;
 }

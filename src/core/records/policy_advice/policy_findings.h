@@ -7,7 +7,7 @@
 
 struct policy_findings {
     json_t *warnings; /* array; owned by the request */
-    bool is_serious;  /* a repeated JSON key drops rules, or a control group can be bypassed */
+    bool is_serious;  /* a control group can be bypassed */
 };
 
 /* A text that does not parse has no findings. */

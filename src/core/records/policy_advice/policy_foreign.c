@@ -91,6 +91,15 @@ static const char *normalize_path(struct search *search, const char *path, const
     return router_fold_path(&search->arena, path, policy_count_segments(mount));
 }
 
+/* Whether the rule that wins as written is not beaten by an exception. */
+static bool is_still_granted(struct search *search, const char *path, const struct acl_rule *rule,
+                             const struct route *route)
+{
+    unsigned granted = granted_capabilities(rule, route);
+    return acl_rule_on(search->req, search->acl, path, granted & -granted, route->operation == OP_LIST).carry.grant ==
+           NULL;
+}
+
 static void compare_decisions(struct search *search, const char *path, const char *mount, const struct route *route)
 {
     const struct matcher *matcher = &search->acl->matcher;
@@ -100,7 +109,7 @@ static void compare_decisions(struct search *search, const char *path, const cha
     const struct acl_rule *here = matcher_find(matcher, own_path, is_list);
     if (there == NULL || closure_find(search->acl, own_path, is_list) != NULL)
         return;
-    if (allows_more(here, there, route))
+    if (allows_more(here, there, route) && is_still_granted(search, own_path, here, route))
         visit_policies(search, there, path, true);
     if (allows_more(there, here, route))
         visit_policies(search, there, path, false);
@@ -134,15 +143,10 @@ static const struct route *routes_of(const struct request *req)
 static void try_routes(struct search *search, const char *sample, const char *mount)
 {
     struct arena *arena = &search->arena;
-    size_t len = strlen(mount);
-    if (strncmp(sample_narrow(arena, sample, mount), mount, len) != 0)
-        return;
-    for (const struct route *route = routes_of(search->req); route != NULL && route->path != NULL; route++) {
-        if (!is_affected(route, search->cause))
-            continue;
-        const char *path =
-            sample_narrow(arena, sample, arena_join(arena, mount, sample_of_route(arena, route->path), NULL));
-        if (router_fits(route->path, sample_for_router(arena, path + len), NULL))
+    const struct acl_place place = {mount, strlen(mount), routes_of(search->req)};
+    for (const struct route *route = place.routes; route != NULL && route->path != NULL; route++) {
+        const char *path = is_affected(route, search->cause) ? sample_on_route(arena, sample, &place, route) : NULL;
+        if (path != NULL)
             compare_decisions(search, path, mount, route);
     }
 }
@@ -187,8 +191,10 @@ static void try_overlaps(struct search *search, const char *sample)
     try_directory(search, sample);
     for (size_t i = 0; strchr(sample, '+') != NULL && i < search->acl->n_rules; i++) {
         const struct rule_pattern *other = &search->acl->rules[i].pattern;
-        const char *overlap = sample_narrow(&search->arena, sample, sample_of_rule(&search->arena, other));
-        if (strcmp(overlap, sample) != 0 && pattern_matches(other, overlap, true))
+        const char *overlap = sample_overlap(&search->arena, sample, sample_of_rule(&search->arena, other));
+        if (overlap == NULL && !other->is_prefix)
+            overlap = sample_overlap(&search->arena, sample, arena_join(&search->arena, other->text, "/", NULL));
+        if (overlap != NULL && strcmp(overlap, sample) != 0)
             try_directory(search, overlap);
     }
 }

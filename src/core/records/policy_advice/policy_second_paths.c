@@ -1,69 +1,33 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * policy_second_paths.c — finds second paths that a policy grants freely. A guarding rule is narrowed to a sample on
- * each route. The sample's names are carried over to the route's second paths, and the matcher decides on both.
+ * policy_second_paths.c — finds second paths that stay open: a guard that spells out no name does not travel to a
+ * separate grant. The guard is narrowed to a sample on each route, whose names are put into the route's second paths.
  */
 #include <string.h>
 
 #include "base/json.h"
-#include "core/engine/router.h"
 #include "core/engine/second_paths.h"
 #include "core/records/policy_advice/policy_bypass_private.h"
 
 /* A sample path on a route. */
 struct place {
-    const struct mount_routes *mount;
+    const struct acl_place *mount;
     const struct route *route;
     const char *path; /* with the mount's */
 };
 
 /* ---- Carrying names from one route to another ---- */
 
-/* Returns what the place has for a capture of this name, or NULL. */
-static const char *captured(struct arena *arena, const struct place *place, const char *name, size_t name_len)
+static struct route_names names_at(const struct place *place)
 {
-    const char *pattern = place->route->path, *at = place->path + strlen(place->mount->path);
-    while (*pattern != '\0') {
-        size_t len = strcspn(pattern, "/");
-        size_t value_len = *pattern == '*' ? strlen(at) - strlen(pattern + len) : strcspn(at, "/");
-        if (strchr(":@*", *pattern) != NULL && len == name_len + 1 && strncmp(pattern + 1, name, name_len) == 0)
-            return arena_strndup(arena, at, value_len);
-        pattern += len + (pattern[len] == '/');
-        at += value_len + (at[value_len] == '/');
-    }
-    return NULL;
+    return route_names_of(place->route, place->path + place->mount->mount_len);
 }
 
-/* A name that neither place has becomes a wildcard. `fallback` may be NULL. */
-static struct place carry_names(struct arena *arena, const struct route *to, const struct place *from,
-                                const struct place *fallback)
+/* A name that `from` lacks becomes a wildcard. */
+static struct place carry_names(struct arena *arena, const struct route *to, const struct place *from)
 {
-    const char *path = from->mount->path;
-    for (const char *at = to->path; *at != '\0';) {
-        size_t len = strcspn(at, "/");
-        bool is_capture = strchr(":@*", *at) != NULL;
-        const char *value = is_capture ? captured(arena, from, at + 1, len - 1) : arena_strndup(arena, at, len);
-        if (value == NULL && fallback != NULL)
-            value = captured(arena, fallback, at + 1, len - 1);
-        path = arena_join(arena, path, value != NULL ? value : "+", at[len] == '/' ? "/" : "", NULL);
-        at += len + (at[len] == '/');
-    }
-    return (struct place){from->mount, to, path};
-}
-
-static bool is_routed(struct arena *arena, const struct place *place)
-{
-    size_t len = strlen(place->mount->path);
-    const struct route *route = NULL;
-    json_t *captures = NULL;
-    if (strncmp(place->path, place->mount->path, len) != 0)
-        return false;
-    const char *below = sample_for_router(arena, place->path + len);
-    if (!router_fits(place->route->path, below, NULL))
-        return false;
-    int rc = router_match(place->mount->routes, below, place->route->operation, &route, &captures);
-    json_decref(captures);
-    return rc == OK && route == place->route;
+    const struct route_names names = names_at(from);
+    return (struct place){from->mount, to, acl_place_at(arena, from->mount, route_path_with(arena, to, &names)).path};
 }
 
 /* In a policy, '*' is a wildcard only at the end. */
@@ -98,6 +62,23 @@ static bool grants_freely(const struct acl_rule *rule, const struct route *route
     return has_sudo && (granted_freely_by(rule) & capabilities_for(route)) != 0;
 }
 
+static bool stays_free(struct linter *linter, const struct place *second, const struct acl_rule *grant)
+{
+    unsigned capabilities = granted_freely_by(grant) & capabilities_for(second->route);
+    struct inquiry inquiry = {linter->search->req,
+                              linter->acl,
+                              *second->mount,
+                              second->route,
+                              capabilities & -capabilities,
+                              operation_lists(second->route->operation)};
+    struct acl_verdict verdict = {ACL_ALLOWED, grant};
+    inquiry.place.path = second->path;
+    if (!linter_may_spend(linter, 1000 + 16 * linter->acl->n_rules))
+        return false;
+    apply_exceptions(inquiry, &verdict);
+    return verdict.carry.grant == NULL;
+}
+
 /* The second paths that one rule opens around another. */
 struct finding {
     const char *guarded; /* the first guarded path */
@@ -109,12 +90,15 @@ static void try_grant(struct linter *linter, const struct acl_rule *rule, const 
                       struct place second, const struct acl_rule *grant, struct finding *finding)
 {
     struct arena *arena = &linter->arena;
-    second.path = sample_narrow(arena, second.path, sample_of_rule(arena, &grant->pattern));
-    if (!pattern_matches(&grant->pattern, second.path, true) || !is_routed(arena, &second) ||
+    second.path = sample_overlap(arena, second.path, sample_of_rule(arena, &grant->pattern));
+    if (second.path == NULL ||
+        !sample_has_route(arena, second.path + second.mount->mount_len, second.mount->routes, second.route) ||
         pattern_matches(&rule->pattern, second.path, true)) /* then the grant is an exception to the rule */
         return;
-    const struct place first = carry_names(arena, guarded->route, &second, guarded);
-    if (winner_at(linter, &second) != grant || winner_at(linter, &first) != rule)
+    struct place first = carry_names(arena, guarded->route, &second);
+    first.path = sample_overlap(arena, guarded->path, first.path);
+    if (first.path == NULL || winner_at(linter, &second) != grant || winner_at(linter, &first) != rule ||
+        !stays_free(linter, &second, grant))
         return;
     if (finding->paths == NULL)
         *finding = (struct finding){as_rule_path(arena, first.path), json_array()};
@@ -127,12 +111,10 @@ static void try_second_path(struct linter *linter, const struct acl_rule *rule, 
                             const struct route *route, struct finding *findings)
 {
     const struct acl *acl = linter->acl;
-    const struct place second = carry_names(&linter->arena, route, guarded, NULL);
+    const struct place second = carry_names(&linter->arena, route, guarded);
     const struct acl_rule *winner = winner_at(linter, &second);
     if (rule->capabilities != CAP_DENY && winner != NULL && winner->capabilities == CAP_DENY)
         linter->closes_second_path[winner - acl->rules] = true;
-    if (winner == rule && route->handler == guarded->route->handler)
-        linter_check_equivalent(linter, rule, capabilities_for(guarded->route), capabilities_for(route));
     const char *literal = arena_strndup(&linter->arena, second.path, strcspn(second.path, "+*"));
     for (size_t i = 0, n = linter_may_spend(linter, 2 * acl->n_rules) ? acl->n_rules : 0; i < n; i++) {
         const struct acl_rule *grant = &acl->rules[i];
@@ -142,32 +124,20 @@ static void try_second_path(struct linter *linter, const struct acl_rule *rule, 
     }
 }
 
-/* The route's names are put into lower case before the rules are checked. So are the values of templates. */
-static void check_capitals(struct linter *linter, const struct acl_rule *rule, const struct place *guarded)
-{
-    const char *below = guarded->path + strlen(guarded->mount->path), *lower = arena_lower(&linter->arena, below);
-    bool folds = (guarded->route->flags & (ROUTE_FOLDS | ROUTE_RULE_SPELLINGS)) == ROUTE_FOLDS;
-    if (folds && !guarded->mount->keeps_case && strstr(below, "{{") == NULL && strcmp(below, lower) != 0)
-        linter_warn(linter, "The rule for \"%s\" never applies: this name is compared in lower case.",
-                    sample_of_rule(&linter->arena, &rule->pattern));
-}
-
 static void try_route(struct linter *linter, const struct acl_rule *rule, struct place guarded,
                       struct finding *findings)
 {
     struct arena *arena = &linter->arena;
     const struct route *routes = guarded.mount->routes;
-    const char *pattern = arena_join(arena, guarded.mount->path, sample_of_route(arena, guarded.route->path), NULL);
-    guarded.path = sample_narrow(arena, sample_of_rule(arena, &rule->pattern), pattern);
-    if (!is_routed(arena, &guarded) || !linter_may_spend(linter, 1000))
+    guarded.path = sample_on_route(arena, sample_of_rule(arena, &rule->pattern), guarded.mount, guarded.route);
+    if (guarded.path == NULL || !linter_may_spend(linter, 1000))
         return;
-    check_capitals(linter, rule, &guarded);
     for (const struct route *second = routes; second->path != NULL; second++)
         if (route_is_second_path(routes, second, guarded.route))
             try_second_path(linter, rule, &guarded, second, findings);
 }
 
-static void try_mount(struct linter *linter, const struct acl_rule *rule, const struct mount_routes *mount,
+static void try_mount(struct linter *linter, const struct acl_rule *rule, const struct acl_place *mount,
                       struct finding *findings)
 {
     if (!linter_may_spend(linter, 0) || !pattern_touches(&rule->pattern, mount->path))

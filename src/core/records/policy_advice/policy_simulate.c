@@ -25,8 +25,8 @@ json_t *policy_draft_access(struct request *req, struct policy *policy, const ch
 {
     struct acl *acl = acl_new_at(&policy, 1, request_time_ns(req));
     const char *whole = request_whole_path(req, path);
-    json_t *names = capability_list(acl_capabilities_if_approved(acl, whole, true));
-    json_t *access = json_pack("{s:o, s:o*}", "capabilities", names, "approvals", acl_approvals(acl, whole));
+    json_t *names = capability_list(acl_capabilities_if_approved(req, acl, whole, true));
+    json_t *access = json_pack("{s:o, s:o*}", "capabilities", names, "approvals", acl_approvals(req, acl, whole));
     acl_unref(acl);
     return access;
 }

@@ -5,11 +5,14 @@
 #include <string.h>
 
 #include "base/json.h"
+#include "core/engine/request.h"
 #include "core/records/policy/policy.h"
 
 #include <cmocka.h> /* after engine.h: it makes a macro of fail */
 
 #define WILD "*" /* apart, for "/" and a star would begin a comment in no good place */
+
+static struct request unrouted; /* it has no mounts */
 
 static struct policy *parse(const char *text)
 {
@@ -33,7 +36,7 @@ static struct acl *acl_of(const char *text, const char *more)
 static unsigned on(const char *text, const char *path)
 {
     struct acl *acl = acl_of(text, "");
-    unsigned capabilities = acl_capabilities(acl, path, true);
+    unsigned capabilities = acl_capabilities(&unrouted, acl, path, true);
     acl_unref(acl);
     return capabilities;
 }
@@ -42,7 +45,7 @@ static bool may(const char *text, enum operation operation, const char *path, co
 {
     json_t *body = json_loads(body_text, 0, NULL);
     struct acl *acl = acl_of(text, "");
-    struct acl_verdict verdict = acl_check(acl, operation, path, body);
+    struct acl_verdict verdict = acl_check(&unrouted, acl, operation, path, body);
     acl_unref(acl);
     json_decref(body);
     return verdict.allowed;
@@ -136,7 +139,7 @@ static void test_deny_dominates(void **state)
     (void)state;
     assert_int_equal(on("path \"a\" { capabilities = [\"read\", \"deny\"] }", "a"), CAP_DENY);
     struct acl *acl = acl_of("path \"a\" { capabilities = [\"read\"] }", "path \"/a\" { capabilities = [\"deny\"] }");
-    assert_int_equal(acl_capabilities(acl, "a", false), CAP_DENY);
+    assert_int_equal(acl_capabilities(&unrouted, acl, "a", false), CAP_DENY);
     assert_false(acl_touches(acl, ""));
     acl_unref(acl);
 }
@@ -145,7 +148,7 @@ static void test_union(void **state)
 {
     (void)state;
     struct acl *acl = acl_of("path \"a\" { capabilities = [\"read\"] }", "path \"a\" { capabilities = [\"list\"] }");
-    assert_int_equal(acl_capabilities(acl, "a", false), CAP_READ | CAP_LIST);
+    assert_int_equal(acl_capabilities(&unrouted, acl, "a", false), CAP_READ | CAP_LIST);
     acl_unref(acl);
 }
 
@@ -170,10 +173,10 @@ static void test_sudo(void **state)
 {
     (void)state;
     struct acl *acl = acl_of("path \"a\" { capabilities = [\"sudo\", \"read\"] }", "");
-    struct acl_verdict verdict = acl_check(acl, OP_READ, "a", NULL);
+    struct acl_verdict verdict = acl_check(&unrouted, acl, OP_READ, "a", NULL);
     assert_true(verdict.allowed && verdict.sudo);
     assert_string_equal(verdict.granted_by, "p");
-    assert_false(acl_check(acl, OP_UPDATE, "a", NULL).allowed);
+    assert_false(acl_check(&unrouted, acl, OP_UPDATE, "a", NULL).allowed);
     acl_unref(acl);
 }
 
@@ -181,9 +184,9 @@ static void test_root(void **state)
 {
     (void)state;
     struct acl *acl = acl_new(NULL, 0, true);
-    struct acl_verdict verdict = acl_check(acl, OP_DELETE, "sys/x", NULL);
+    struct acl_verdict verdict = acl_check(&unrouted, acl, OP_DELETE, "sys/x", NULL);
     assert_true(verdict.allowed && verdict.sudo);
-    assert_int_equal(acl_capabilities(acl, "a", false), CAP_ROOT);
+    assert_int_equal(acl_capabilities(&unrouted, acl, "a", false), CAP_ROOT);
     acl_unref(acl);
 }
 
@@ -224,10 +227,10 @@ static void test_wrapping(void **state)
     (void)state;
     struct acl *acl =
         acl_of("path \"a\" { capabilities = [\"read\"] min_wrapping_ttl = \"10s\" max_wrapping_ttl = \"1m\" }", "");
-    assert_false(acl_check(acl, OP_READ, "a", NULL).allowed);
-    assert_false(acl_check_wrapped(acl, OP_READ, "a", NULL, 9).allowed);
-    assert_true(acl_check_wrapped(acl, OP_READ, "a", NULL, 60).allowed);
-    assert_false(acl_check_wrapped(acl, OP_READ, "a", NULL, 61).allowed);
+    assert_false(acl_check(&unrouted, acl, OP_READ, "a", NULL).allowed);
+    assert_false(acl_check_wrapped(&unrouted, acl, OP_READ, "a", NULL, 9).allowed);
+    assert_true(acl_check_wrapped(&unrouted, acl, OP_READ, "a", NULL, 60).allowed);
+    assert_false(acl_check_wrapped(&unrouted, acl, OP_READ, "a", NULL, 61).allowed);
     acl_unref(acl);
 }
 

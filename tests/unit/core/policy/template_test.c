@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/json.h"
+#include "core/engine/request.h"
 #include "core/engine/template.h"
 #include "core/records/policy/policy.h"
 #include "core/records/policy/policy_events.h"
@@ -12,6 +13,8 @@
 #include <cmocka.h> /* after engine.h: it makes a macro of fail */
 
 #define WILD "*" /* apart, for "/" and a star would begin a comment in no good place */
+
+static struct request unrouted; /* it has no mounts */
 
 /* Values by name: an object of texts. */
 static int find(void *arg, const char *name, const char **ret_value)
@@ -88,12 +91,12 @@ static void test_filled_acl(void **state)
     const struct acl_template *templates = acl_templates(acl, &n);
     assert_int_equal(n, 2);
     assert_string_equal(templates[0].text, "kv/{{who}}/" WILD);
-    assert_int_equal(acl_capabilities(acl, "kv/bob/x", false), CAP_DENY); /* "x" might be who */
+    assert_int_equal(acl_capabilities(&unrouted, acl, "kv/bob/x", false), CAP_DENY); /* "x" might be who */
     acl_unref(acl);
-    assert_int_equal(acl_capabilities(full, "kv/bob/x", false), CAP_READ | CAP_LIST);
-    assert_int_equal(acl_capabilities(full, "kv/eve/bob", false), CAP_DENY);
-    assert_int_equal(acl_capabilities(full, "kv/eve/x", false), CAP_DENY);
-    assert_int_equal(acl_capabilities(bare, "kv/bob/x", false), CAP_DENY);
+    assert_int_equal(acl_capabilities(&unrouted, full, "kv/bob/x", false), CAP_READ | CAP_LIST);
+    assert_int_equal(acl_capabilities(&unrouted, full, "kv/eve/bob", false), CAP_DENY);
+    assert_int_equal(acl_capabilities(&unrouted, full, "kv/eve/x", false), CAP_DENY);
+    assert_int_equal(acl_capabilities(&unrouted, bare, "kv/bob/x", false), CAP_DENY);
     acl_unref(full);
     acl_unref(bare);
 }
@@ -104,7 +107,7 @@ static void test_wanted(void **state)
                *late = acl_of("path \"kv/me/{{who}}\" { policy = \"read\" }");
     (void)state;
     assert_true(acl_wants_values(acl, "kv/x"));
-    assert_false(acl_wants_values(acl, "kw/x"));
+    assert_true(acl_wants_values(acl, "kw/x")); /* it has a denial, which may be meant for other paths */
     assert_true(acl_wants_values(acl, NULL));
     assert_false(acl_wants_values(plain, "kv/x"));
     assert_false(acl_wants_values(plain, NULL));
@@ -123,8 +126,8 @@ static void test_refused_value_and_events(void **state)
     struct event_acl_pool pool = {0};
     struct event_acl *events = event_acl_new(&pool, full);
     (void)state;
-    assert_true(event_acl_allows(events, "kv/c", "kv-v1/write"));
-    assert_false(event_acl_allows(events, "kv/a/b", "kv-v1/write"));
+    assert_true(event_acl_allows(events, (struct event_mount){0}, "kv/c", "kv-v1/write"));
+    assert_false(event_acl_allows(events, (struct event_mount){0}, "kv/a/b", "kv-v1/write"));
     event_acl_free(events);
     acl_unref(full);
     acl_unref(acl);
@@ -137,7 +140,8 @@ int main(void)
         {"a value that is more than a part of a path leaves the rule out", test_hostile, NULL, NULL, NULL},
         {"a value that cannot be read is an error, not a missing one", test_failure, NULL, NULL, NULL},
         {"a filled rule is as one that was written so, and adds to it", test_filled_acl, NULL, NULL, NULL},
-        {"values are wanted for paths that begin as a template does, and no others", test_wanted, NULL, NULL, NULL},
+        {"values are wanted for paths that begin as a granting template does, and no others", test_wanted, NULL, NULL,
+         NULL},
         {"a rule with a refused value still hides its events", test_refused_value_and_events, NULL, NULL, NULL},
     };
     json_setup();

@@ -1,0 +1,320 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * policy_carry.c — carries exceptions over to a request that a grant allows as it is written.
+ *
+ * An exception that is carved out of a grant also holds on that grant's other paths to the same thing. A guard that
+ * spells out a name also beats a separate grant on such a path, unless that grant spells out as much of the name.
+ *
+ * So the request's names are put into each first path of its route. If the rules restrict that path, and one of the two
+ * sentences applies, the request gets the same restriction. A name that the request's path lacks could be any name.
+ */
+#include <string.h>
+
+#include "base/json.h"
+#include "config/control_group.h"
+#include "core/engine/request.h"
+#include "core/engine/router.h"
+#include "core/engine/second_paths.h"
+#include "core/records/policy/policy_sample.h"
+
+/* ---- Restricting a verdict ---- */
+
+/* Adds the factors that control `controlled`, as factors for the inquiry's own capability. */
+static void add_factors(const struct inquiry *inquiry, const json_t *factors, unsigned controlled,
+                        struct acl_verdict *verdict)
+{
+    json_t *all = verdict->factors != NULL ? json_copy(verdict->factors) : json_array();
+    json_t *selected = control_group_select(factors, capability_name(controlled)), *factor;
+    const char *capability = capability_name(inquiry->capability);
+    size_t i;
+    json_array_foreach(selected, i, factor) {
+        bool controls = json_list_has(json_list_at(factor, "capabilities"), capability);
+        json_t *carried = controls ? json_incref(factor) : json_deep_copy(factor);
+        if (!controls)
+            json_object_set_new(carried, "capabilities", json_pack("[s]", capability));
+        json_array_append_new(all, carried);
+    }
+    json_decref(selected);
+    verdict->factors = control_group_select(all, capability);
+    json_decref(all);
+    request_own(inquiry->req, verdict->factors);
+}
+
+/* Makes `verdict` as strict as `other`, which is about the capability `controlled`. */
+static void restrict_by(const struct inquiry *inquiry, struct acl_verdict other, unsigned controlled,
+                        struct acl_verdict *verdict)
+{
+    other.carry.grant = verdict_grant(verdict);
+    if (other.reason != ACL_ALLOWED) {
+        *verdict = other;
+        return;
+    }
+    if (verdict->factors == NULL) {
+        verdict->rule = other.rule;
+        verdict->carry = other.carry;
+    }
+    add_factors(inquiry, other.factors, controlled, verdict);
+}
+
+static bool is_free(const struct acl_verdict *verdict)
+{
+    return verdict->reason == ACL_ALLOWED && verdict->factors == NULL;
+}
+
+/* ---- Guards on the same path ---- */
+
+struct guarding {
+    const struct inquiry *inquiry;
+    const struct acl_rule *winner; /* or NULL */
+    unsigned job;                  /* any of these capabilities will do */
+    struct acl_verdict *verdict;
+};
+
+static struct acl_verdict verdict_of(const struct acl_rule *rule, unsigned job, unsigned capability)
+{
+    bool is_held = (rule->capabilities & rule->limits.controlled & capability) != 0;
+    return (struct acl_verdict){rule_reason(rule, job), rule, .factors = is_held ? rule->limits.factors : NULL};
+}
+
+static bool apply_guard(const struct acl_rule *reading, void *arg)
+{
+    const struct guarding *guarding = arg;
+    const struct inquiry *inquiry = guarding->inquiry;
+    struct acl_verdict other = verdict_of(reading->written, guarding->job, inquiry->capability);
+    if (is_free(&other) || (guarding->winner != NULL && !guard_beats(reading, guarding->winner)) ||
+        guard_is_lifted(reading, &inquiry->acl->matcher, inquiry->place.path, inquiry->capability))
+        return false;
+    if (reading->pattern.text != reading->written->pattern.text)
+        other.carry.read_as = sample_of_rule(inquiry->arena, &reading->pattern);
+    restrict_by(inquiry, other, inquiry->capability, guarding->verdict);
+    return other.reason != ACL_ALLOWED;
+}
+
+static void apply_guards(const struct inquiry *inquiry, unsigned job, struct acl_verdict *verdict)
+{
+    struct guarding guarding = {inquiry, verdict->rule, job, verdict};
+    guards_any(&inquiry->acl->guards, inquiry->arena, &inquiry->place, inquiry->as_list, apply_guard, &guarding);
+}
+
+/* ---- How much of a name a rule spells out ---- */
+
+/* Counts the characters of the name that the pattern has literally, and the slash or end behind such a character. */
+static size_t spelled(const struct rule_pattern *pattern, const char *path, const struct route_name *name)
+{
+    const char *want = pattern->text, *end = want + pattern->len;
+    for (size_t n = 0;; want++, path++) {
+        size_t want_len = strcspn(want, "/"), len = strcspn(path, "/");
+        bool is_last = want + want_len == end, is_literal = want_len != 1 || *want != '+';
+        if (is_literal && want_len > 0 && path >= name->value && path < name->value + name->len)
+            n += want_len + (is_last && pattern->is_prefix ? 0 : 1);
+        want += want_len;
+        path += len;
+        if (is_last || *path == '\0')
+            return n;
+    }
+}
+
+/* A first path of a request, and the grant that allows the request's own path. */
+struct comparison {
+    const struct inquiry *second;
+    struct inquiry first;
+    const struct acl_rule *grant;
+    unsigned job;       /* any of these capabilities does the first path's job */
+    const char *policy; /* for is_own_exception() */
+};
+
+static struct route_names names_of(const struct inquiry *inquiry)
+{
+    return route_names_of(inquiry->route, inquiry->place.path + inquiry->place.mount_len);
+}
+
+/* Whether the request's path has names, and the grant spells out all of them in full. */
+static bool grant_names_one_thing(const struct comparison *comparison, const struct route_names *names)
+{
+    for (const struct route_name *name = names->items; name < names->items + names->n; name++)
+        if (spelled(&comparison->grant->pattern, comparison->second->place.path, name) <= name->len)
+            return false;
+    return names->n > 0;
+}
+
+static bool spells_more(const struct comparison *comparison, const struct rule_pattern *guard)
+{
+    const struct route_names names = names_of(&comparison->first), own_names = names_of(comparison->second);
+    for (const struct route_name *name = names.items; name < names.items + names.n; name++) {
+        const struct route_name *own = route_names_find(&own_names, name);
+        size_t by_grant = own != NULL ? spelled(&comparison->grant->pattern, comparison->second->place.path, own)
+                          : grant_names_one_thing(comparison, &own_names) ? SIZE_MAX
+                                                                          : 0;
+        if (spelled(guard, comparison->first.place.path, name) > by_grant)
+            return true;
+    }
+    return false;
+}
+
+/* ---- Whether a restriction travels ---- */
+
+static bool grant_reaches_first_path(const struct comparison *comparison)
+{
+    return pattern_matches(&comparison->grant->pattern, comparison->first.place.path, comparison->first.as_list);
+}
+
+static bool guard_travels(const struct acl_rule *reading, void *arg)
+{
+    const struct comparison *comparison = arg;
+    const struct acl_rule *grant = comparison->grant;
+    const struct acl_verdict verdict = verdict_of(reading, comparison->job, comparison->first.capability);
+    if (is_free(&verdict))
+        return false;
+    if (reading->written == grant) /* what a rule controls is an exception to its other capabilities */
+        return verdict.factors != NULL;
+    bool is_carved_out = grant_reaches_first_path(comparison) &&
+                         (guard_beats(reading, grant) || matcher_better(grant, reading) == reading);
+    return is_carved_out || spells_more(comparison, &reading->pattern);
+}
+
+static bool is_own_exception(const struct acl_rule *rule, void *arg)
+{
+    const struct comparison *comparison = arg;
+    if (rule->is_usual || (rule->capabilities & comparison->job) || matcher_better(comparison->grant, rule) != rule)
+        return false;
+    for (size_t i = 0; i < rule->n_grants; i++)
+        if (strcmp(rule->grants[i].policy, comparison->policy) == 0)
+            return true;
+    return false;
+}
+
+/* A narrower rule that is no guard counts only if each policy that grants the request has one. */
+static bool narrower_rule_travels(struct comparison comparison)
+{
+    const struct inquiry *first = &comparison.first;
+    const struct acl_rule *grant = comparison.grant;
+    if (!(grant->capabilities & comparison.job) || !grant_reaches_first_path(&comparison))
+        return false;
+    for (size_t i = 0; i < grant->n_grants; i++) {
+        comparison.policy = grant->grants[i].policy;
+        if ((grant->grants[i].capabilities & comparison.second->capability) &&
+            !matcher_any(&first->acl->matcher, first->place.path, first->as_list, is_own_exception, &comparison))
+            return false;
+    }
+    return true;
+}
+
+/* ---- First paths ---- */
+
+/* What the rules say on the first path itself. Where they say nothing, its verdict is free. */
+static struct acl_verdict verdict_on_first_path(const struct comparison *comparison)
+{
+    const struct inquiry *first = &comparison->first;
+    const struct acl_closure *closure = closure_find(first->acl, first->place.path, first->as_list);
+    if (closure != NULL)
+        return (struct acl_verdict){.reason = ACL_TEMPLATE, .closure = closure};
+    const struct acl_rule *winner = matcher_find(&first->acl->matcher, first->place.path, first->as_list);
+    struct acl_verdict verdict = {ACL_ALLOWED};
+    if (winner != NULL)
+        verdict = verdict_of(winner, comparison->job, first->capability);
+    if (verdict.reason == ACL_ALLOWED)
+        apply_guards(first, comparison->job, &verdict);
+    return verdict;
+}
+
+static void compare_at(struct comparison comparison, const char *path, struct acl_verdict *verdict)
+{
+    struct inquiry *first = &comparison.first;
+    struct arena *arena = first->arena;
+    if (path == NULL || !sample_has_route(arena, path + first->place.mount_len, first->place.routes, first->route))
+        return;
+    if ((first->route->flags & ROUTE_FOLDS) && !first->place.keeps_case)
+        path = acl_place_at(arena, &first->place, arena_lower(arena, path + first->place.mount_len)).path;
+    first->place.path = path;
+    struct acl_verdict other = verdict_on_first_path(&comparison);
+    if (is_free(&other) ||
+        !(other.closure != NULL || narrower_rule_travels(comparison) ||
+          guards_any(&first->acl->guards, arena, &first->place, first->as_list, guard_travels, &comparison)))
+        return;
+    other.carry.first_path = path;
+    other.carry.first_operation = first->capability == CAP_CREATE ? OP_CREATE : first->route->operation;
+    restrict_by(comparison.second, other, first->capability, verdict);
+}
+
+/* Takes the names that the request lacks from each rule in turn. */
+static void compare_at_any_name(const struct comparison *comparison, struct acl_verdict *verdict)
+{
+    const struct acl *acl = comparison->first.acl;
+    struct arena *arena = comparison->first.arena;
+    const char *path = comparison->first.place.path, *literal = arena_strndup(arena, path, strcspn(path, "+*"));
+    for (size_t i = 0; i < acl->n_rules + acl->guards.n && verdict->reason == ACL_ALLOWED; i++) {
+        const struct acl_rule *rule = i < acl->n_rules ? &acl->rules[i] : &acl->guards.readings[i - acl->n_rules];
+        if ((rule_is_guard(rule) ? i >= acl->n_rules : !rule->is_usual && !(rule->capabilities & comparison->job)) &&
+            pattern_touches(&rule->pattern, literal))
+            compare_at(*comparison, sample_overlap(arena, sample_of_rule(arena, &rule->pattern), path), verdict);
+    }
+    for (size_t i = 0; i < acl->n_closures && verdict->reason == ACL_ALLOWED; i++)
+        compare_at(*comparison, sample_overlap(arena, acl->closures[i].glob, path), verdict);
+}
+
+/* The capabilities that reach the row's handler on its path. An update can do whatever a patch does. */
+static unsigned job_of(const struct route *routes, const struct route *route)
+{
+    unsigned job = route->operation == OP_PATCH ? CAP_UPDATE : 0;
+    for (const struct route *twin = routes; twin->path != NULL; twin++)
+        if (twin->handler == route->handler && strcmp(twin->path, route->path) == 0)
+            job |= capability_for(twin->operation);
+    return job;
+}
+
+static bool has_all_names(const struct route *route, const char *below, const struct route_names *names)
+{
+    const struct route_names wanted = route_names_of(route, below);
+    for (size_t i = 0; i < wanted.n; i++)
+        if (route_names_find(names, &wanted.items[i]) == NULL)
+            return false;
+    return true;
+}
+
+static void apply_first_path(const struct inquiry *inquiry, const struct route *route, const struct acl_rule *grant,
+                             struct acl_verdict *verdict)
+{
+    struct arena *arena = inquiry->arena;
+    const struct route_names names = names_of(inquiry);
+    const char *below = route_path_with(arena, route, &names);
+    bool creates = inquiry->capability == CAP_CREATE && route->exists != NULL;
+    const struct comparison comparison = {
+        .second = inquiry,
+        .first = {inquiry->req, inquiry->acl, acl_place_at(arena, &inquiry->place, below), route,
+                  creates ? CAP_CREATE : capability_for(route->operation), operation_lists(route->operation), arena},
+        .grant = grant,
+        .job = creates ? CAP_CREATE : job_of(inquiry->place.routes, route),
+    };
+    if (route == inquiry->route && strcmp(comparison.first.place.path, inquiry->place.path) == 0)
+        return;
+    if (has_all_names(route, below, &names))
+        compare_at(comparison, comparison.first.place.path, verdict);
+    else
+        compare_at_any_name(&comparison, verdict);
+}
+
+/* The request's own route counts too: its first path is the one in which aliases have their usual spelling. */
+static void apply_first_paths(const struct inquiry *inquiry, const struct acl_rule *grant, struct acl_verdict *verdict)
+{
+    const struct route *rows[FIRST_PATHS_MAX];
+    if (inquiry->route == NULL || !route_may_be_second_path(inquiry->place.routes, inquiry->route))
+        return;
+    size_t n = route_first_paths(inquiry->place.routes, inquiry->route, rows);
+    for (size_t i = 0; i <= n && verdict->reason == ACL_ALLOWED; i++)
+        apply_first_path(inquiry, i < n ? rows[i] : inquiry->route, grant, verdict);
+}
+
+/* A filtered list asks about each of its names, so only what the verdict needs stays in the request's arena. */
+void apply_exceptions(struct inquiry inquiry, struct acl_verdict *verdict)
+{
+    const struct acl_rule *grant = verdict->rule;
+    struct acl_carry *carry = &verdict->carry;
+    struct arena scratch;
+    arena_init(&scratch);
+    inquiry.arena = &scratch;
+    apply_guards(&inquiry, inquiry.capability, verdict);
+    apply_first_paths(&inquiry, grant, verdict);
+    carry->read_as = carry->read_as != NULL ? arena_strdup(&inquiry.req->arena, carry->read_as) : NULL;
+    carry->first_path = carry->first_path != NULL ? arena_strdup(&inquiry.req->arena, carry->first_path) : NULL;
+    arena_close(&scratch);
+}

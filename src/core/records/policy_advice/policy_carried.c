@@ -1,0 +1,116 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Each rule's sample paths are narrowed to each grant, and decided like a request. */
+#include "core/records/policy_advice/policy_carried.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/str.h"
+#include "core/engine/request.h"
+#include "core/records/policy/policy_sample.h"
+
+struct search {
+    struct request req; /* only its memory is used */
+    struct acl *acl;
+    const struct acl_place *mounts;
+    size_t n_mounts;
+    struct arena arena; /* for one rule */
+    json_t *found;      /* the path of a rule → its description */
+};
+
+static struct acl_place place_of(const struct search *search, const char *path)
+{
+    for (const struct acl_place *mount = search->mounts; mount < search->mounts + search->n_mounts; mount++)
+        if (str_starts_with(path, mount->path))
+            return (struct acl_place){path, mount->mount_len, mount->routes};
+    return (struct acl_place){path};
+}
+
+static void try_capability(struct search *search, const char *path, unsigned capability)
+{
+    bool as_list = (capability & (CAP_LIST | CAP_SCAN)) != 0;
+    struct inquiry inquiry = {&search->req, search->acl, place_of(search, path), NULL, capability, as_list};
+    struct acl_verdict verdict = {ACL_ALLOWED, matcher_find(&search->acl->matcher, path, as_list)};
+    if (verdict.rule == NULL || !(verdict.rule->capabilities & ~verdict.rule->limits.controlled & capability))
+        return;
+    inquiry.route = acl_place_route(
+        &(struct acl_place){sample_for_router(&search->arena, path), inquiry.place.mount_len, inquiry.place.routes},
+        capability);
+    apply_exceptions(inquiry, &verdict);
+    const char *rule = verdict.carry.grant != NULL && verdict.rule != NULL
+                           ? sample_of_rule(&search->arena, &verdict.rule->pattern)
+                           : NULL;
+    if (rule != NULL && json_object_get(search->found, rule) == NULL)
+        json_object_set_new(search->found, rule, json_sprintf("%s (at %s)", rule, path));
+}
+
+static void try_sample(struct search *search, const char *sample)
+{
+    const char *literal = arena_strndup(&search->arena, sample, strcspn(sample, "+*"));
+    for (const struct acl_rule *grant = search->acl->rules; grant < search->acl->rules + search->acl->n_rules;
+         grant++) {
+        if (grant->capabilities == CAP_DENY || !pattern_touches(&grant->pattern, literal))
+            continue;
+        const char *path = sample_overlap(&search->arena, sample, sample_of_rule(&search->arena, &grant->pattern));
+        for (unsigned rest = path != NULL ? grant->capabilities & ~(unsigned)CAP_SUDO : 0; rest != 0; rest &= rest - 1)
+            try_capability(search, path, rest & -rest);
+    }
+}
+
+static void try_pattern(struct search *search, const struct rule_pattern *pattern)
+{
+    json_t *samples = json_object(), *unused;
+    const char *sample;
+    arena_init(&search->arena);
+    json_object_set_nocheck(samples, sample_of_rule(&search->arena, pattern), json_true());
+    for (size_t i = 0; i < search->n_mounts; i++)
+        sample_add_reached(&search->arena, &search->mounts[i], pattern, samples, json_true());
+    json_object_foreach(samples, sample, unused)
+        try_sample(search, sample);
+    json_decref(samples);
+    arena_close(&search->arena);
+}
+
+/* Templates stay as literal text. NULL if the text is no policy. */
+static struct acl *acl_of(struct arena *arena, const char *text, bool is_beside_wide)
+{
+    static const char wide[] = "path \"*\" { policy = \"sudo\" }";
+    struct policy *policies[2] = {NULL};
+    struct acl *acl = NULL;
+    if (policy_parse("own", text, strlen(text), &policies[0], NULL) == OK &&
+        policy_parse("wide", wide, is_beside_wide ? strlen(wide) : 0, &policies[1], NULL) == OK) {
+        struct acl *unfilled = acl_new(policies, 2, false);
+        acl = acl_filled_literally(arena, unfilled);
+        acl_unref(unfilled);
+    }
+    policy_unref(policies[0]);
+    policy_unref(policies[1]);
+    return acl;
+}
+
+static void search_close(struct search *search)
+{
+    for (size_t i = 0; i < search->req.n_owned; i++)
+        json_decref(search->req.owned[i]);
+    free(search->req.owned);
+    arena_close(&search->req.arena);
+    acl_unref(search->acl);
+    json_decref(search->found);
+}
+
+json_t *policy_carried_rules(const char *text, const struct acl_place *mounts, size_t n_mounts, bool is_beside_wide)
+{
+    struct search search = {.mounts = mounts, .n_mounts = n_mounts, .found = json_object()};
+    const struct acl *acl = search.acl = acl_of(&search.req.arena, text, is_beside_wide);
+    json_t *descriptions = json_array(), *description;
+    const char *rule;
+    for (size_t i = 0; acl != NULL && i < acl->guards.n; i++)
+        try_pattern(&search, &acl->guards.readings[i].pattern);
+    for (size_t i = 0; acl != NULL && i < acl->n_rules; i++)
+        if (!rule_is_guard(&acl->rules[i]))
+            try_pattern(&search, &acl->rules[i].pattern);
+    json_object_foreach(search.found, rule, description)
+        json_array_append(descriptions, description);
+    search_close(&search);
+    return descriptions;
+}

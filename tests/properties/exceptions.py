@@ -1,0 +1,173 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The four sentences about exceptions in docs/using/policies.md, on a kv engine of version 2 and on userpass."""
+import dataclasses
+import re
+
+from lib.approvals import controlled
+from lib.policy_model import Pattern, as_hcl
+
+from .framework import Body, Case, Dice, Grant, Property
+
+REFUSED, HELD, FREE = range(3)
+POLICIES = ("p0", "p1")
+CAPABILITIES = ("read", "update", "patch", "delete")
+DATA, DELETE, DESTROY, METADATA = (f"s/{route}/{{}}" for route in ("data", "delete", "destroy", "metadata"))
+USER, PASSWORD = "auth/u/users/{}", "auth/u/users/{}/password"
+WRITES = [(DATA, "update"), (DATA, "patch"), (DATA, "delete")]
+# Each request, and the requests whose job it can do.
+FIRST_PATHS: dict[tuple[str, str], list[tuple[str, str]]] = {
+    (DATA, "read"): [], (DATA, "update"): [], (METADATA, "read"): [], (USER, "read"): [], (USER, "delete"): [],
+    (DATA, "delete"): [(DELETE, "update")],
+    (DELETE, "update"): WRITES,
+    (DESTROY, "update"): [*WRITES, (DELETE, "update")],
+    (METADATA, "delete"): [*WRITES, (DELETE, "update"), (DESTROY, "update")],
+    (USER, "update"): [(PASSWORD, "update"), (USER + "/policies", "update")],
+    (PASSWORD, "update"): [(USER, "update"), (USER, "delete")]}
+QUESTIONS = [(route, name, operation) for route, operation in FIRST_PATHS
+             for name in (("a", "b", "ab", "a/a", "a/b", "b/b", "a/b/a", "a/b/b") if route.startswith("s/") else ("ann", "anne", "bob"))]
+
+
+@dataclasses.dataclass
+class Rule:
+    """All rules for one path, added up."""
+    path: str
+    by_policy: dict[str, set[str]]
+    is_controlled: bool
+    is_as_written: bool = True
+
+    def __post_init__(self) -> None:
+        self.pattern = Pattern(self.path)
+        self.capabilities = set().union(*self.by_policy.values())
+        self.is_guard = "deny" in self.capabilities or self.is_controlled
+
+    def grants(self, operation: str) -> bool:
+        return "deny" not in self.capabilities and operation in self.capabilities
+
+    def level(self, operation: str) -> int:
+        """An update can do whatever a patch does."""
+        if not (self.grants(operation) or (operation == "patch" and self.grants("update"))):
+            return REFUSED
+        return HELD if self.is_controlled else FREE
+
+    def rank(self) -> tuple[object, ...]:
+        return (True,) if self.pattern.is_exact else (False, *self.pattern.priority())
+
+    def is_inside(self, other: "Rule") -> bool:
+        return all(other.pattern.fits(self.pattern.text.replace("+", "?") + end) for end in (["", "?/?"] if self.pattern.has_star else [""]))
+
+    def spells(self, route: str, name: str) -> int:
+        """The characters of the name that the rule has, and the end of each segment."""
+        start, last = route.split("{}")[0].count("/"), len(self.pattern.segments) - 1
+        return sum(len(segment) + (not (at == last and self.pattern.has_star)) for at, segment in enumerate(self.pattern.segments)
+                   if start <= at <= start + name.count("/") and segment not in ("", "+"))
+
+
+def merged(rules: list[Body]) -> list[Rule]:
+    return [Rule(path, {name: {one for rule in same if rule["in"] == name for one in rule["capabilities"]} for name in {rule["in"] for rule in same}},
+                 any(rule["is_controlled"] for rule in same))
+            for path in dict.fromkeys(rule["path"] for rule in rules) for same in [[rule for rule in rules if rule["path"] == path]]]
+
+
+def as_meant(rule: Rule) -> Rule:
+    """Sentence 4."""
+    path = rule.path.replace("/*/", "/+/")
+    if path.startswith("auth/"):
+        path = path.lower().rstrip("/")
+    elif re.match("s/[ab]", path):
+        path = "s/data/" + path.removeprefix("s/")
+    return rule if path == rule.path else dataclasses.replace(rule, path=path, is_as_written=False)
+
+
+class Token:
+    def __init__(self, rules: list[Body]) -> None:
+        self.rules = merged(rules)
+        self.guards = [as_meant(rule) for rule in self.rules if rule.is_guard]
+
+    def matching(self, path: str) -> list[Rule]:
+        return [rule for rule in self.rules if rule.pattern.fits(path)]
+
+    def winner(self, path: str) -> Rule | None:
+        return max(self.matching(path), key=Rule.rank, default=None)
+
+    def level_on(self, path: str, operation: str) -> int:
+        """Sentence 3. A narrower grant inside the guard is still an exception to it."""
+        winner = self.winner(path)
+        beating = [guard for guard in self.guards if guard.pattern.fits(path) and (not winner or guard.is_inside(winner) or guard.rank() > winner.rank())
+                   and not any(rule.grants(operation) and rule.is_inside(guard) and rule.rank() > guard.rank() for rule in self.matching(path))]
+        return min((rule.level(operation) for rule in [*beating, *filter(None, [winner])]), default=FREE)
+
+    def is_carved_out(self, grant: Rule, operation: str, path: str, first_operation: str) -> bool:
+        """Sentence 1."""
+        if not grant.pattern.fits(path):
+            return False
+        if grant.level(first_operation) == HELD or any(
+                guard.pattern.fits(path) and guard is not grant and guard.level(first_operation) < FREE and
+                (guard.rank() > grant.rank() or guard.is_inside(grant)) for guard in self.guards):
+            return True
+        narrower = [rule for rule in self.matching(path) if rule.rank() > grant.rank() and rule.level(first_operation) == REFUSED]
+        return grant.level(first_operation) > REFUSED and all(
+            any(policy in rule.by_policy for rule in narrower) for policy, given in grant.by_policy.items() if operation in given)
+
+    def level(self, route: str, name: str, operation: str) -> int:
+        grant = self.winner(route.format(name))
+        if not grant or not grant.grants(operation):
+            return REFUSED
+        levels = [self.level_on(route.format(name), operation)]
+        for first, first_operation in FIRST_PATHS[route, operation]:
+            path = first.format(name)
+            is_named = any(guard.pattern.fits(path) and guard.level(first_operation) < FREE and  # sentence 2
+                           guard.spells(first, name) > grant.spells(route, name) for guard in self.guards)
+            if is_named or self.is_carved_out(grant, operation, path, first_operation):
+                levels.append(self.level_on(path, first_operation))
+        return min(levels)
+
+
+def some_path(dice: Dice, is_kv: bool) -> str:
+    if dice.chance(0.25):
+        return dice.one("*", "s/*", "s/*", "s/data/*", "s/metadata/*") if is_kv else dice.one("*", "auth/*", "auth/u/users/*")
+    if not is_kv:
+        return "auth/u/users/" + dice.one("ann", "ann", "Ann", "an*", "An*", "ann/", "+", "+/password", "*/password", "ann/password", "ann/*")
+    return "s/" + dice.one("data/", "data/", "data/", "metadata/", "destroy/", "delete/", "+/", "") + dice.one(
+        "a", "a*", "a/*", "a/*", "a/b", "a/+", "a/b/*", "+/b", "+/b/*", "+/b/a*", "*/b")
+
+
+class Exceptions(Property):
+    """An exception holds on the second paths of its grant, and a denial or control group holds as it was meant."""
+
+    in_openbao = False
+
+    @classmethod
+    def generate(cls, dice: Dice) -> Case:
+        def rule(kind: str) -> Body:
+            capabilities = ["deny"] if kind == "deny" else dice.sample(CAPABILITIES, dice.one(1, 2, 3, 4, 4))
+            return {"path": some_path(dice, is_kv), "in": dice.one("p0", *POLICIES), "capabilities": capabilities, "is_controlled": kind == "control"}
+
+        is_kv, kinds = dice.chance(0.7), dice.one(["grant"], ["grant", "grant", "deny"], ["grant", "grant", "grant", "deny", "control"])
+        return {"rules": [rule(dice.choice(kinds)) for _ in range(dice.randint(2, 7))]}
+
+    @classmethod
+    def model(cls, rules: list[Body]) -> Grant:
+        token = Token(rules)
+        return {f"{operation} {route.format(name)}": token.level(route, name, operation) for route, name, operation in QUESTIONS}
+
+    def set_up(self) -> None:
+        namespace = self.new_name()
+        self.root.write(f"sys/namespaces/{namespace}").ok(200)
+        self.admin = self.root.within(namespace)
+        self.admin.write("sys/mounts/s", type="kv-v2").ok()
+        self.admin.write("sys/auth/u", type="userpass").ok()
+        self.token = self.admin.write("auth/token/create", policies=POLICIES, no_default_policy=True).ok(200).auth["client_token"]
+
+    def run(self, rules: list[Body]) -> Grant:
+        for name in POLICIES:
+            texts = [controlled(rule["path"], " ".join(rule["capabilities"])) if rule["is_controlled"] else as_hcl([(rule["path"], rule["capabilities"])])
+                     for rule in rules if rule["in"] == name]
+            self.admin.write(f"sys/policies/acl/{name}", policy="".join(texts) or "# empty").ok()
+        levels = {}
+        for route, operation in FIRST_PATHS:  # the number of warnings in one response is limited
+            paths = [route.format(name) for asked, name, verb in QUESTIONS if (asked, verb) == (route, operation)]
+            answer = self.admin.write("sys/capabilities", token=self.token, paths=paths).ok(200)
+            held = {warning.split(" only after ")[0] for warning in answer.warnings or []}
+            levels |= {f"{operation} {path}": REFUSED if operation not in answer.data[path] else HELD if f"{path}: {operation}" in held else FREE
+                       for path in paths}
+        return levels

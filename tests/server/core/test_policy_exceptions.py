@@ -1,0 +1,252 @@
+# SPDX-License-Identifier: Apache-2.0
+"""An exception holds on every path to the same thing, and as it was meant. All who answer for the ACL agree on that."""
+import json
+import re
+
+import pytest
+
+from lib import settings
+from lib.approvals import Office, controlled, factor, held
+from lib.client import Client
+from lib.node import Node
+
+pytestmark = pytest.mark.coffer_only
+
+ALL = "create read update patch delete list sudo"
+METHODS = {"read": "GET", "list": "LIST", "update": "POST", "delete": "DELETE"}
+ADMIN = (settings.TOP / "src/cli/setup/templates/admin-policy.hcl").read_text()
+
+
+def rule(path: str, capabilities: str = ALL) -> str:
+    return f'path "{path}" {{ capabilities = {json.dumps(capabilities.split())} }}\n'
+
+
+def deny(path: str) -> str:
+    return rule(path, "deny")
+
+
+def holder(admin: Client, *texts: str) -> Client:
+    for number, text in enumerate(texts):
+        admin.write(f"sys/policies/acl/p{number}", policy=text).ok()
+    token = admin.write("auth/token/create", policies=[f"p{number}" for number in range(len(texts))]).ok(200).auth["client_token"]
+    return admin.within(admin.namespace, token)
+
+
+@pytest.fixture
+def admin(server: Node, unique: str) -> Client:
+    """In a namespace with kv 2 at secret/, kv 1 at keep/, and a user."""
+    server.root.write(f"sys/namespaces/{unique}").ok()
+    client = server.root.within(unique)
+    client.write("sys/mounts/secret", type="kv-v2").ok()
+    client.write("sys/mounts/keep", type="kv").ok()
+    client.write("sys/auth/userpass", type="userpass").ok()
+    client.write("secret/data/prod/db", data={"password": "x"}).ok(200)
+    return client
+
+
+# ---- One answer everywhere ----
+
+WIDE = rule("secret/*")
+REPEATED = '{"path": {"secret/data/prod/db": %s}, "path": {"secret/data/*": {"capabilities": ["read"]}}}'
+REFUSED = [
+    ([WIDE + deny("secret/data/prod/*")], "delete secret/metadata/prod/db", "secret/data/prod/*"),
+    ([WIDE, deny("secret/data/prod/*")], "update secret/destroy/prod/db", "secret/data/prod/*"),
+    ([WIDE + rule("secret/data/prod/*", "read")], "delete secret/metadata/prod/db", "secret/data/prod/*"),
+    ([WIDE + deny("secret/data/*")], "delete secret/metadata/prod/db", "secret/data/*"),
+    ([rule("secret/metadata/*"), deny("secret/data/prod/*")], "delete secret/metadata/prod/db", "secret/data/prod/*"),
+    ([WIDE + deny("secret/data/prod/*"), rule("secret/data/prod/db", "read")], "update secret/destroy/prod/db", "secret/data/prod/db"),
+    ([rule("auth/*") + deny("auth/userpass/users/Admin")], "update auth/userpass/users/admin/password", "auth/userpass/users/Admin"),
+    ([rule("sys/*") + deny("sys/policies/acl/admin")], "delete sys/policy/admin", "sys/policies/acl/admin"),
+    ([rule("identity/*") + deny("identity/group/name/Admins")], "update identity/group", "identity/group/name/Admins"),
+    ([rule("identity/group"), deny("identity/group/name/admins")], "update identity/group", "identity/group/name/admins"),
+    ([rule("sys/mounts/*") + deny("sys/mounts/keep/")], "delete sys/mounts/keep", "sys/mounts/keep/"),
+    ([rule("auth/*") + deny("auth/userpass/users/Prod*")], "read auth/userpass/users/prodapp", "auth/userpass/users/Prod*"),
+    ([WIDE + deny("secret/prod/db")], "read secret/data/prod/db", "secret/prod/db"),
+    ([WIDE + deny("secret/prod/*")], "delete secret/metadata/prod/db", "secret/prod/*"),
+    ([rule("secret/data/*") + deny("secret/data/+/db*")], "read secret/data/prod/db", "secret/data/+/db*"),
+    ([rule("secret/data/*") + deny("secret/data/*/db")], "read secret/data/prod/db", "secret/data/*/db"),
+    ([rule("secret/data/*") + deny("secret/data/pr*/d*")], "read secret/data/prod/db", "secret/data/pr*/d*"),
+    ([REPEATED % '{"capabilities": ["deny"]}'], "read secret/data/prod/db", "secret/data/prod/db"),
+    (['{"path": {"secret/*": {"capabilities": ["deny"], "capabilities": ["read"]}}}'], "read secret/data/prod/db", "secret/*"),
+    (['{"path": {"secret/*": {"policy": "deny"}, "secret/*": {"policy": "read"}}}'], "read secret/data/prod/db", "secret/*"),
+]
+ALLOWED = [
+    ([WIDE + deny("secret/data/prod/*")], "list secret/metadata/prod/"),
+    ([WIDE + deny("secret/data/prod/*")], "delete secret/metadata/production"),
+    ([rule("secret/metadata/*") + deny("secret/data/*")], "delete secret/metadata/prod/db"),
+    ([rule("secret/metadata/*") + deny("secret/data/+/*")], "delete secret/metadata/prod/db"),
+    ([rule("secret/metadata/prod/*") + deny("secret/data/prod/*")], "delete secret/metadata/prod/db"),
+    ([WIDE, rule("secret/data/prod/*", "read")], "delete secret/metadata/prod/db"),
+    ([rule("identity/group/id/1234") + deny("identity/group/name/admins")], "read identity/group/id/1234"),
+    ([rule("secret/data/prod/*") + deny("secret/*")], "read secret/data/prod/db"),
+    ([WIDE + deny("secret/config")], "read secret/data/config"),
+    ([rule("secret/data/prod/*") + deny("secret/data/+/+/*")], "read secret/data/prod/db/a"),
+    ([rule("secret/data/*") + deny("secret/data/+/db/*") + rule("secret/data/+/db/public/*")], "read secret/data/prod/db/public/a"),
+    ([rule("secret/data/*") + deny("secret/data/pr*/d*")], "read secret/data/test/db"),
+    ([WIDE + deny("secret/data/Prod/*")], "read secret/data/prod/db"),
+    ([rule("keep/*") + deny("keep/prod/")], "read keep/prod"),
+    ([rule("keep/*") + deny("keep/prod")], "read keep/data/prod"),
+    ([REPEATED % '{"capabilities": ["deny"], "unknown": 1}'], "read secret/data/prod/db"),
+]
+
+
+def answers(admin: Client, client: Client, request: str) -> dict[str, bool]:
+    operation, path = request.split()
+    capabilities = admin.within("").write("sys/capabilities", token=client.token, paths=f"{admin.namespace}/{path}").ok(200).data["capabilities"]
+    return {"capabilities, asked from above": operation in capabilities,
+            "explain": client.write("sys/policies/explain-self", operation=operation, path=path).ok(200).data["allowed"],
+            "request": client.request(METHODS[operation], path, {"versions": [1]} if operation == "update" else None).status != 403}
+
+
+@pytest.mark.parametrize("policies, asked, deciding", REFUSED)
+def test_an_exception_refuses_the_request_and_the_explanation_names_it(admin: Client, policies: list[str], asked: str, deciding: str) -> None:
+    client = holder(admin, *policies)
+    assert not any((said := answers(admin, client, asked)).values()), said
+    operation, path = asked.split()
+    assert client.write("sys/policies/explain-self", operation=operation, path=path).data["rule"] == deciding
+    admin.read("secret/data/prod/db").ok(200)
+
+
+@pytest.mark.parametrize("policies, asked", ALLOWED)
+def test_a_near_miss_stays_allowed(admin: Client, policies: list[str], asked: str) -> None:
+    assert all((said := answers(admin, holder(admin, *policies), asked)).values()), said
+
+
+def test_the_explanation_says_how_the_rule_was_carried_over(admin: Client) -> None:
+    holder(admin, WIDE, deny("secret/prod/*"))
+    data = admin.write("sys/policies/explain", policies="p0,p1", operation="delete", path="secret/metadata/prod/db").ok(200).data
+    assert (data["policies"], [rule["rule"] for rule in data["overridden"]]) == (["p1"], ["secret/*"])
+    assert data["carried_over"] == {"beats": "secret/*", "read_as": "secret/data/prod/*", "first_path": "secret/data/prod/db", "first_operation": "update"}
+    assert data["message"] == ('the rule for "secret/prod/*" denies all access; it is read as "secret/data/prod/*"; '
+                               'this is a second path to "secret/data/prod/db"')
+
+
+def test_a_path_whose_endpoints_are_all_refused_has_the_capability_deny(admin: Client) -> None:
+    client = holder(admin, WIDE + deny("secret/data/prod/*"))
+    assert client.write("sys/capabilities-self", paths="secret/destroy/prod/db").ok(200).data["capabilities"] == ["deny"]
+
+
+def test_a_filtered_list_hides_what_an_exception_denies(admin: Client) -> None:
+    admin.write("secret/data/prod/web", data={"a": "b"}).ok(200)
+    listing = ('path "secret/metadata/*" {\n capabilities = ["list"]\n'
+               ' list_scan_response_keys_filter_path = "{{ .path | replace \\"metadata\\" \\"data\\" }}{{ .key }}"\n}\n')
+    assert holder(admin, listing + WIDE + deny("secret/prod/db")).list("secret/metadata/prod").ok(200).data["keys"] == ["web"]
+
+
+@pytest.mark.parametrize("capability", ["deny", "read"])
+def test_a_templated_exception_holds_on_second_paths(admin: Client, capability: str) -> None:
+    rita = Office(admin).person("rita", WIDE + rule("secret/data/home/{{identity.entity.id}}", capability))
+    rita.client.delete(f"secret/metadata/home/{rita.entity_id}").refused(403)
+    rita.client.delete("secret/metadata/home/other").ok(204)
+
+
+def test_a_denial_whose_template_has_no_value_closes_the_second_paths_of_every_name(admin: Client) -> None:
+    holder(admin, WIDE + deny("secret/data/home/{{identity.entity.id}}")).delete("secret/metadata/home/other").refused(403)
+
+
+# ---- Control groups ----
+
+@pytest.mark.parametrize("guard", [controlled("secret/data/prod/*", ALL, factor(controls="delete")), controlled("secret/prod/*", ALL),
+                                   controlled("secret/*", ALL, factor(controls="delete"))])
+def test_a_second_path_waits_for_the_approval_that_the_first_needs(admin: Client, guard: str) -> None:
+    office = Office(admin)
+    ann, rita = office.person("ann", groups="security"), office.person("rita", WIDE + guard)
+    request = held(rita.client.write("secret/destroy/prod/db", versions=[1]))
+    rita.unwrap(request).refused(400)
+    admin.read("secret/data/prod/db").ok(200)
+    assert ann.approve(request).ok(200).data["approved"]
+    rita.unwrap(request).ok()
+    assert admin.read("secret/metadata/prod/db").data["versions"]["1"]["destroyed"]
+
+
+def test_a_control_group_under_a_repeated_key_holds_but_grants_nothing(admin: Client) -> None:
+    group = {"factor": {"ops": {"identity": {"group_names": ["security"], "approvals": 1}}}}
+    rita = Office(admin).person("rita", REPEATED % json.dumps({"capabilities": ["read", "delete"], "control_group": group}))
+    held(rita.client.read("secret/data/prod/db"))
+    rita.client.delete("secret/data/prod/db").refused(403)
+
+
+@pytest.mark.parametrize("guarded", ["secret/data/prod/*", "secret/prod/*", "+/data/prod/*"])
+def test_a_child_token_cannot_shed_the_approval_of_a_second_path(admin: Client, guarded: str) -> None:
+    admin.write("sys/policies/acl/cleaner", policy=rule("secret/destroy/*", "update")).ok()
+    creator = holder(admin, rule("auth/token/create", "update sudo") + controlled(guarded, ALL), rule("secret/destroy/*", "update"))
+    assert "you need approval" in creator.write("auth/token/create", policies="cleaner").refused(403).errors[0]
+    creator.write("auth/token/create", policies="default").ok(200)
+
+
+@pytest.mark.exhaustive
+def test_thousands_of_rules_with_a_plus_are_compared_for_a_child_token_or_refused_for_their_number(admin: Client) -> None:
+    """Rules that differ in a whole segment are indexed by it. Others are tried one by one, until the budget ends."""
+    guard = rule("auth/token/create", "update") + controlled("secret/data/*")
+    creator = holder(admin, guard, "".join(rule(f"secret/data/+/team{n}/*", "list") for n in range(8000)), rule("keep/*"))
+    creator.write("auth/token/create", policies=["p0", "p1"]).ok(200)
+    admin.write("sys/policies/acl/p1", policy="".join(rule(f"secret/data/+/team{n}*", "list") for n in range(8000))).ok()
+    assert "too many rules" in creator.write("auth/token/create", policies=["p0", "p1"]).refused(403).errors[0]
+
+
+# ---- Administrators ----
+
+def policies_of_the_manual() -> list[str]:
+    """Without those that deny or hold something, which is meant to bind administrators too."""
+    blocks = [block for page in sorted((settings.TOP / "docs").rglob("*.md"))
+              for block in re.findall(r"<<-?'?EOF'?\n(.*?)^EOF|```hcl\n(.*?)```", page.read_text(), re.DOTALL | re.MULTILINE)]
+    return [text for text in map("".join, blocks) if re.match(r'(#.*\n)*path "', text) and not re.search(r'"deny"|control_group', text)]
+
+
+def test_the_admin_policy_loses_no_second_path_alone_or_beside_a_policy_of_the_manual(server: Node, unique: str) -> None:
+    server.root.write(f"sys/namespaces/{unique}").ok()
+    admin = server.root.within(unique)
+    for path, kind in ("secret", "kv-v2"), *((kind, kind) for kind in ("aws", "pki", "ssh", "transit")):
+        admin.write(f"sys/mounts/{path}", type=kind).ok()
+    admin.write("sys/auth/approle", type="approle").ok()
+    entity = Office(admin).person("ann", ADMIN).entity_id
+    pages = "".join(page.read_text() for page in (settings.TOP / "docs/reference/api").glob("*.md"))
+    seconds = {second for line in re.findall(r"^Second paths of `\w+`: (.*)", pages, re.MULTILINE)
+               for second in re.findall(r"`(GET|POST|DELETE|PATCH) (\S+)`", line)}
+    texts = policies_of_the_manual()
+    assert len(seconds) > 150 and len(texts) > 10
+    for text in "# none", *texts:
+        if admin.write("sys/policies/acl/other", policy=text).status >= 400:  # it has a shell's variables
+            continue
+        names = {"ann", entity, *(name for path in re.findall(r'path "([^"{]*)"', text) for name in [path.replace("*", "x").split("/", 2)[-1]])}
+        wanted = {(re.sub("^kv/", "secret/", re.sub(r"\{\w+\}", name, path)), {"GET": "read", "POST": "update"}.get(method, method.lower()))
+                  for method, path in seconds for name in names}
+        for policies in ["other"], ["other", "default"]:
+            token = admin.write("auth/token/create", policies=["ann", *policies], no_default_policy="default" not in policies).ok(200).auth
+            assert not lost(admin, token["client_token"], wanted, text)
+
+
+def lost(admin: Client, token: str, wanted: set[tuple[str, str]], text: str) -> list[tuple[str, str]]:
+    """The requests that the rule which wins as written would allow, but that are refused."""
+    granted = admin.write("sys/capabilities", token=token, paths=sorted({path for path, _ in wanted})).ok(200).data
+    accessor = admin.write("auth/token/lookup", token=token).data["accessor"]
+    return [(path, operation) for path, operation in wanted if operation not in granted[path] and
+            "carried_over" in admin.write("sys/policies/explain", accessor=accessor, operation=operation, path=path).ok(200).data]
+
+
+@pytest.mark.parametrize("has_default", [True, False])
+def test_the_rules_for_an_administrators_own_entity_take_no_other_entity_away(admin: Client, has_default: bool) -> None:
+    ann = Office(admin).person("ann", ADMIN, token_no_default_policy=not has_default).client
+    entity = ann.write("identity/entity", name="bob").ok(200).data["id"]
+    ann.read(f"identity/entity/id/{entity}").ok(200)
+    ann.read("identity/entity/name/bob").ok(200)
+    ann.write("identity/entity/batch-delete", entity_ids=[entity]).ok()
+
+
+# ---- Who can ----
+
+@pytest.mark.parametrize("granted, asked, second", [
+    ("update aws/sts/deploy", "read aws/creds/deploy", True),
+    ("update aws/sts/other", "read aws/creds/deploy", False),
+    ("update pki/issuer/next/sign/web", "update pki/issue/web", True),
+    ("delete secret/metadata/prod/db", "update secret/data/prod/db", True),
+    ("read secret/metadata/prod/db", "read secret/data/prod/db", False),
+])
+def test_who_can_names_the_second_path_by_which_somebody_can(admin: Client, granted: str, asked: str, second: bool) -> None:
+    for kind in "aws", "pki":
+        admin.write(f"sys/mounts/{kind}", type=kind).ok()
+    operation, path = granted.split()
+    admin.write("sys/policies/acl/p", policy=rule(path, operation)).ok()
+    admin.write("identity/group/name/deployers", policies="p").ok()
+    rows = admin.write("sys/policies/who-can", operation=asked.split()[0], path=asked.split()[1]).ok(200).data["principals"]
+    assert [row["second_path"] for row in rows if row["type"] == "group"] == [{"path": path, "operation": operation}] * second
