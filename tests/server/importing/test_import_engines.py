@@ -33,7 +33,7 @@ READS: dict[str, set[str]] = {
     "pki/config/crl": set(),
     "pki/config/issuers": set(),
     "pki/config/keys": set(),
-    "pki/roles/web": set(),
+    "pki/roles/web": {"not_after_bound"},
     "auth/approle/role/web": set(),
     "auth/approle/role/web/role-id": set(),
     "auth/userpass/users/alice": set(),
@@ -100,6 +100,11 @@ def test_a_read_answers_what_it_answered_before(moved: Moved, path: str) -> None
     before, after = moved.before[path], moved.root.read(path).ok(200).data
     shown = {name: value for name, value in before.items() if name not in READS[path]}
     assert {name: after.get(name) for name in shown} == shown
+
+
+def test_the_permit_that_a_pki_role_had_unasked_becomes_the_default_bound(moved: Moved) -> None:
+    assert moved.before["pki/roles/web"]["not_after_bound"] == "permit"
+    assert moved.root.read("pki/roles/web").ok(200).data["not_after_bound"] == "max-ttl"
 
 
 def test_hundreds_of_secrets_people_and_rights_are_as_they_were(moved: Moved) -> None:

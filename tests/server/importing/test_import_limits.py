@@ -150,8 +150,9 @@ def move(shared_nodes: Any) -> Iterator[Move]:
 @pytest.mark.parametrize("path", Move.READS)
 def test_settings_are_as_before(move: Move, path: str) -> None:
     after = move.root.read(path).ok(200).data
-    assert {name: after.get(name) for name, value in move.before[path].items() if value or value == 0} == \
-           {name: value for name, value in move.before[path].items() if value or value == 0}
+    expected = {name: "max-ttl" if (name, value) == ("not_after_bound", "permit") else value
+                for name, value in move.before[path].items() if value or value == 0}
+    assert {name: after.get(name) for name in expected} == expected
 
 
 def test_an_oidc_provider_is_not_called(move: Move) -> None:
