@@ -30,7 +30,7 @@ static int find_value(void *arg, const char *name, const char **ret_value)
 {
     struct trial *trial = arg;
     const json_t *value;
-    int rc = holder_value(trial->req, trial->entity_id, name, &value);
+    int rc = holder_value(trial->req, (struct template_subject){trial->entity_id}, name, &value);
     if (rc != OK || json_string_length(value) == 0)
         return rc;
     *ret_value = json_string_value(value);

@@ -232,6 +232,7 @@ static int check_holder(struct request *page, const struct review *review, const
     int rc = holder_rights(page, principal->token.entity_id, &inherited);
     if (rc != OK)
         return rc;
+    inherited = token_scoped_policies(page, principal->token.entity_scope, inherited);
     if (!json_list_has(principal->token.policies, review->policy) && !json_list_has(inherited, review->policy))
         return ERR_DENIED;
     return principal_check_alive(page, principal);

@@ -30,7 +30,7 @@ static struct barrier *unsealed(void)
 static void open_foreign(const char *text)
 {
     json_t *record;
-    if (token_batch_open(unsealed(), 0, text, &record) == OK)
+    if (token_batch_open(unsealed(), 0, "", text, &record) == OK)
         __builtin_trap();
 }
 
@@ -38,8 +38,8 @@ static void seal_and_open(const json_t *record)
 {
     struct buf text = BUF_INIT;
     json_t *opened;
-    int rc = token_batch_seal(unsealed(), record, &text);
-    if (rc == OK && (token_batch_open(unsealed(), 0, buf_str(&text), &opened) != OK || !json_equal(opened, record)))
+    int rc = token_batch_seal(unsealed(), "", record, &text);
+    if (rc == OK && (token_batch_open(unsealed(), 0, "", buf_str(&text), &opened) != OK || !json_equal(opened, record)))
         __builtin_trap();
     if (rc == OK)
         json_decref(opened);

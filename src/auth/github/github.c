@@ -100,7 +100,8 @@ static const struct field config_fields[] = {
      "The API of a GitHub Enterprise server, such as https://github.example.com/api/v3/. Default: github.com's."},
     {REQUIRE_GROUPS, FIELD_BOOL,
      "Whether to refuse a token that is not authorized for the organization's single sign-on, and so hides its teams. "
-     "Policies that deny need this. Otherwise the user is in no team, and gets a warning. Default: false."},
+     "Default: refuse only if a group of this mount has a policy that restricts. With false, only if the user is known "
+     "to be in that group."},
     {"ttl", FIELD_DURATION, "The former name of token_ttl.", .flags = FIELD_OBSOLETE},
     {"max_ttl", FIELD_DURATION, "The former name of token_max_ttl.", .flags = FIELD_OBSOLETE},
     TOKEN_PARAM_FIELDS,
@@ -132,10 +133,10 @@ static const struct route github_routes[] = {
 const struct engine github_engine = {
     .type = "github",
     .kind = ENGINE_AUTH,
-    .policy_sources =
-        POLICY_SOURCES({.storage = "config", .route = "config"},
-                       {.storage = "map/teams/", .route = "map/teams/", .member = "value", .base = "config"},
-                       {.storage = "map/users/", .route = "map/users/", .member = "value", .base = "config"}),
+    .policy_sources = POLICY_SOURCES(
+        {.storage = "config", .route = "config"},
+        {.storage = "map/teams/", .route = "map/teams/", .member = "value", .base = "config", .is_group = true},
+        {.storage = "map/users/", .route = "map/users/", .member = "value", .base = "config"}),
     .description = "",
     .routes = github_routes,
     .renew = github_renew,

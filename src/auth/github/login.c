@@ -2,6 +2,7 @@
 /* login.c — a token of GitHub's becomes one of ours, for as long as he stays in the organisation. */
 #include "auth/github/github_private.h"
 #include "base/json.h"
+#include "core/engine/login_denial.h"
 #include "core/engine/token_params.h"
 
 /* The request's. ERR_INVALID, said, when there is none. */
@@ -16,7 +17,7 @@ static int load_config(struct request *req, json_t **ret_config)
 }
 
 /* Those of all tokens, of everybody, of his teams, and his own. A new reference. */
-static int policies_of(struct request *req, const json_t *config, const struct member *member, json_t **ret_policies)
+static int policies_of(struct request *req, const json_t *config, struct member *member, json_t **ret_policies)
 {
     json_t *policies = json_array();
     request_own(req, policies);
@@ -28,6 +29,8 @@ static int policies_of(struct request *req, const json_t *config, const struct m
         rc = map_policies(req, "users", member->login, policies);
     for (size_t i = 0; rc == OK && i < json_array_size(member->teams.names); i++)
         rc = map_policies(req, "teams", json_string_value(json_array_get(member->teams.names, i)), policies);
+    if (rc == OK)
+        rc = groups_check_missing(req, member->login, policies, &member->teams);
     if (rc == OK)
         *ret_policies = token_policies_clean(policies);
     return rc;

@@ -155,7 +155,7 @@ static int find_teams(struct search *search, struct group_lookup *ret)
     int rc = visit_list(search, "user/teams", add_team);
     if (rc != OK || !search->is_partial)
         return rc;
-    return groups_incomplete(search->req, ret, json_flag(search->config, REQUIRE_GROUPS, false),
+    return groups_incomplete(search->req, ret, json_object_get(search->config, REQUIRE_GROUPS),
                              "the GitHub token is not authorized for the organization's single sign-on");
 }
 

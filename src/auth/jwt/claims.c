@@ -83,7 +83,7 @@ int claims_check_names(struct request *req, const json_t *config, const json_t *
                     "audience");
     if (json_array_size(audiences) == 0 && said != NULL && !(json_is_array(said) && json_array_size(said) == 0))
         return fail(req, ERR_INVALID, "audience claim found in JWT but no audiences bound to the role");
-    return OK;
+    return jwt_check_public_issuer(req, role, json_str(claims, "iss", ""));
 }
 
 /* ---- When ---- */
@@ -151,10 +151,8 @@ static bool fits_any(const json_t *wanted, const json_t *said, bool by_glob)
 {
     const json_t *one, *other;
     size_t i, j;
-    json_array_foreach(wanted, i, one)
-    {
-        json_array_foreach(said, j, other)
-        {
+    json_array_foreach(wanted, i, one) {
+        json_array_foreach(said, j, other) {
             if (is_same(one, other, by_glob))
                 return true;
         }
@@ -184,8 +182,7 @@ int claims_check_bound(struct request *req, const json_t *role, const json_t *cl
     bool by_glob = strcmp(json_str(role, "bound_claims_type", ""), "glob") == 0;
     const char *name;
     json_t *wanted;
-    json_object_foreach(json_map_at(role, "bound_claims"), name, wanted)
-    {
+    json_object_foreach(json_map_at(role, "bound_claims"), name, wanted) {
         int rc = check_bound(req, name, wanted, claim_get(claims, name), by_glob);
         if (rc != OK)
             return rc;
@@ -210,8 +207,7 @@ int claims_metadata(struct request *req, const json_t *role, const json_t *claim
 {
     json_t *metadata = json_object(), *target;
     const char *source;
-    json_object_foreach(json_map_at(role, "claim_mappings"), source, target)
-    {
+    json_object_foreach(json_map_at(role, "claim_mappings"), source, target) {
         const json_t *value = claim_get(claims, source);
         if (value == NULL || json_is_null(value))
             continue;

@@ -2,7 +2,6 @@
 /* groups.c — finds a user's groups, in the role's groups_claim or at the endpoint that the token refers to. */
 #include "auth/jwt/jwt_private.h"
 #include "base/json.h"
-#include "core/engine/login_denial.h"
 
 static bool is_missing(const json_t *value)
 {
@@ -37,18 +36,20 @@ static int judge_missing_claim(struct request *req, const json_t *role, const ch
     bool has_failed = sources->userinfo_error != NULL;
     if (has_failed)
         reason = arena_join(&req->arena, reason, ", and ", sources->userinfo_error, NULL);
-    return groups_incomplete(req, &req->auth.groups, json_flag(role, ROLE_REQUIRES_GROUPS, has_failed), reason);
+    const json_t *is_required = json_object_get(role, ROLE_REQUIRES_GROUPS);
+    return groups_incomplete(req, &req->auth.groups, is_required == NULL && has_failed ? json_true() : is_required,
+                             reason);
 }
 
 /*
  * If the userinfo call failed, the groups count as incomplete, because it might have listed more than the ID token.
- * That is an error only if the role requires userinfo, since the call always fails with some providers.
+ * They do not count as unknown, since the call always fails with some providers.
  */
 static int judge_present_claim(struct request *req, const json_t *role, const struct claim_sources *sources)
 {
     if (sources->userinfo_error == NULL)
         return OK;
-    return groups_incomplete(req, &req->auth.groups, json_flag(role, ROLE_REQUIRES_USERINFO, false),
+    return groups_incomplete(req, &req->auth.groups, json_object_get(role, ROLE_REQUIRES_USERINFO),
                              sources->userinfo_error);
 }
 
@@ -57,8 +58,10 @@ int jwt_find_groups(struct request *req, const json_t *config, const json_t *rol
 {
     const char *claim = json_str(role, "groups_claim", "");
     req->auth.groups = groups_found(req, json_array());
-    if (claim[0] == '\0')
+    if (claim[0] == '\0') {
+        req->auth.groups.result = GROUPS_WAIVED;
         return OK;
+    }
     int rc = is_missing(claim_get(claims, claim))
                  ? provider_fetch_groups(req, config, claim, sources->access_token, claims)
                  : OK;
@@ -70,35 +73,4 @@ int jwt_find_groups(struct request *req, const json_t *config, const json_t *rol
         return judge_missing_claim(req, role, claim, sources);
     rc = read_names(req, claim, value, req->auth.groups.names);
     return rc == OK ? judge_present_claim(req, role, sources) : rc;
-}
-
-/* Returns why the login knows nothing about the user's groups, or NULL if it has looked them up. */
-static const char *why_unchecked(const json_t *role, const struct claim_sources *sources, const json_t *claims)
-{
-    const char *claim = json_str(role, "groups_claim", "");
-    if (claim[0] == '\0')
-        return "the role has no groups_claim";
-    return is_missing(claim_get(claims, claim)) ? sources->userinfo_error : NULL;
-}
-
-int jwt_check_group_denials(struct request *req, const json_t *role, const struct claim_sources *sources,
-                            const json_t *claims, const char *user)
-{
-    const char *reason = why_unchecked(role, sources, claims), *policy = NULL;
-    bool is_required = false;
-    int rc = reason != NULL ? login_find_group_denial(req, user, jwt_list_role_policies, &policy) : OK;
-    if (rc != OK || policy == NULL)
-        return rc;
-    if ((rc = jwt_any_role_requires_groups(req, &is_required)) != OK)
-        return rc;
-    const char *problem = arena_printf(
-        &req->arena, "%s, and without groups the user loses the restrictions of policy \"%.128s\"", reason, policy);
-    if (is_required)
-        return groups_unknown(req, arena_join(&req->arena, problem, ". Log in with a role that requires groups", NULL));
-    login_log_unknown(req, problem);
-    reply_warn(req,
-               "%s. An administrator can refuse such logins with " REQUIRE_GROUPS "=true in a role that has a "
-               "groups_claim.",
-               problem);
-    return OK;
 }

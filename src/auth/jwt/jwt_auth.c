@@ -43,8 +43,9 @@ static const struct field role_fields[] = {
     {"user_claim_json_pointer", FIELD_BOOL, "Whether a user_claim that begins with a slash is a JSON Pointer."},
     {"groups_claim", FIELD_STRING, "The claim that contains the user's groups."},
     {REQUIRE_GROUPS, FIELD_BOOL,
-     "Whether to refuse a login without groups_claim, as policies that deny need. Otherwise the user is in no group, "
-     "and gets a warning. Default: false, unless userinfo has failed too; true for an imported role."},
+     "Whether to refuse a token without the groups_claim. Default: refuse only if a group of this mount has a policy "
+     "that restricts, or if userinfo has failed too; true for an imported role. With false, only if the user is known "
+     "to be in such a group."},
     {"bound_audiences", FIELD_LIST, "The accepted audiences: aud must contain one of them."},
     {"bound_subject", FIELD_STRING, "The value that sub must have."},
     {"bound_claims", FIELD_MAP, "The values that other claims must have: one value, or a list of accepted ones."},

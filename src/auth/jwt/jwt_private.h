@@ -46,12 +46,6 @@ struct claim_sources {
 /* Sets req->auth.groups, and completes the groups claim in `claims`. Errors set the request's message. */
 int jwt_find_groups(struct request *req, const json_t *config, const json_t *role, const struct claim_sources *sources,
                     json_t *claims) MUST_CHECK;
-/*
- * A login that has not looked at groups takes the user out of them all. If that lifts a denial or a control group, it
- * is refused where any role of the mount requires groups, and gets a warning elsewhere.
- */
-int jwt_check_group_denials(struct request *req, const json_t *role, const struct claim_sources *sources,
-                            const json_t *claims, const char *user) MUST_CHECK;
 
 /* ---- service.c ---- */
 
@@ -77,10 +71,11 @@ int jwt_role_read(struct request *req);
 bool jwt_role_is_device(const json_t *role);
 /* The request's. ERR_NOTFOUND without a sentence. */
 int jwt_role_load(struct request *req, const char *name, json_t **ret_role) MUST_CHECK;
-/* Whether a role of the mount has groups_claim and require_groups. May read every role. */
-int jwt_any_role_requires_groups(struct request *req, bool *ret_requires) MUST_CHECK;
-/* A login_policy_lister. Reads every role. */
-int jwt_list_role_policies(struct request *req, json_t *policies) MUST_CHECK;
+
+/* ---- public_issuers.c ---- */
+
+/* ERR_INVALID if the role would admit everybody who has an account with this issuer. */
+int jwt_check_public_issuer(struct request *req, const json_t *role, const char *issuer) MUST_CHECK;
 
 /* ---- claims.c: what a token says, and whether that will do. Errors are ERR_INVALID, with Vault's sentences. ---- */
 

@@ -5,6 +5,7 @@
 #include "auth/jwt/jwt_private.h"
 #include "base/json.h"
 #include "core/engine/carried.h"
+#include "core/engine/login_denial.h"
 #include "core/engine/mount_keys.h"
 #include "crypto/jwt.h"
 #include "core/engine/token_params.h"
@@ -93,14 +94,13 @@ static void grant(struct request *req, const char *role_name, const json_t *role
     req->auth.internal = json_pack("{s:s, s:O}", "role", role_name, "claims", claims);
 }
 
-/* The last login's values are not kept: a user could then hold on to a templated grant by making userinfo fail. */
+/* An earlier login's values are not used: a user could then hold on to a templated grant by making userinfo fail. */
 static void warn_of_missing_metadata(struct request *req, const json_t *role, const struct claim_sources *sources,
                                      const json_t *metadata)
 {
     if (sources->userinfo_error != NULL &&
         json_object_size(metadata) < json_object_size(json_map_at(role, "claim_mappings")))
-        reply_warn(req, "metadata may be missing, also for the user's earlier tokens, until the next login: %s",
-                   sources->userinfo_error);
+        reply_warn(req, "metadata may be missing: %s", sources->userinfo_error);
 }
 
 int jwt_admit(struct request *req, const json_t *config, const char *role_name, const json_t *role,
@@ -114,7 +114,7 @@ int jwt_admit(struct request *req, const json_t *config, const char *role_name, 
     if (rc == OK)
         rc = claims_check_bound(req, role, claims);
     if (rc == OK)
-        rc = jwt_check_group_denials(req, role, sources, claims, user);
+        rc = groups_check_missing(req, user, NULL, &req->auth.groups);
     if (rc == OK)
         rc = claims_metadata(req, role, claims, &metadata);
     if (rc != OK)

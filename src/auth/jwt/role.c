@@ -39,41 +39,6 @@ bool jwt_role_is_device(const json_t *role)
     return json_str_is(role, "role_type", "oidc") && json_str_is(role, "callback_mode", "device");
 }
 
-int jwt_any_role_requires_groups(struct request *req, bool *ret_requires)
-{
-    json_t *names, *role;
-    int rc = mount_list(req, jwt_role_records.dir, &names);
-    if (rc != OK)
-        return rc;
-    request_own(req, names);
-    *ret_requires = false;
-    for (size_t i = 0; !*ret_requires && i < json_array_size(names); i++) {
-        if ((rc = jwt_role_load(req, json_string_value(json_array_get(names, i)), &role)) != OK)
-            return rc;
-        *ret_requires = json_str(role, "groups_claim", "")[0] != '\0' && json_flag(role, ROLE_REQUIRES_GROUPS, false);
-    }
-    return OK;
-}
-
-int jwt_list_role_policies(struct request *req, json_t *policies)
-{
-    json_t *names, *role, *policy;
-    size_t at;
-    int rc = mount_list(req, jwt_role_records.dir, &names);
-    if (rc != OK)
-        return rc;
-    request_own(req, names);
-    for (size_t i = 0; i < json_array_size(names); i++) {
-        if ((rc = jwt_role_load(req, json_string_value(json_array_get(names, i)), &role)) != OK)
-            return rc;
-        json_array_foreach(json_list_at(role, "token_policies"), at, policy) {
-            if (!json_list_has(policies, json_string_value(policy)))
-                json_array_append(policies, policy);
-        }
-    }
-    return OK;
-}
-
 /* ---- Checking ---- */
 
 /* As given, or else as stored; the default if that is empty. */
@@ -107,8 +72,7 @@ static int check_globs(struct request *req, const json_t *role)
     size_t i;
     if (strcmp(json_str(role, "bound_claims_type", ""), "glob") != 0)
         return OK;
-    json_object_foreach(json_map_at(role, "bound_claims"), name, value)
-    {
+    json_object_foreach(json_map_at(role, "bound_claims"), name, value) {
         json_t *list = claim_list(value);
         bool is_text = list != NULL;
         json_array_foreach(list, i, one)
@@ -125,8 +89,7 @@ static int check_mappings(struct request *req, const json_t *role)
     json_t *targets = json_object(), *target;
     const char *source;
     request_own(req, targets);
-    json_object_foreach(json_map_at(role, "claim_mappings"), source, target)
-    {
+    json_object_foreach(json_map_at(role, "claim_mappings"), source, target) {
         const char *key = json_string_value(target);
         if (strcmp(key, "role") == 0)
             return fail(req, ERR_INVALID, "metadata key \"role\" is reserved and may not be a mapping destination");
@@ -171,6 +134,17 @@ static int check_bounds(struct request *req, const json_t *role)
     return OK;
 }
 
+/* Logins check this too, because a role may be imported, or written before the configuration. */
+static int check_issuer(struct request *req, const json_t *role)
+{
+    json_t *config;
+    int rc = mount_get_settings(req, "config", "{}", &config);
+    if (rc != OK || import_is_caller(req))
+        return rc;
+    const char *bound = json_str(config, "bound_issuer", "");
+    return jwt_check_public_issuer(req, role, bound[0] != '\0' ? bound : json_str(config, "oidc_discovery_url", ""));
+}
+
 /* Whether a bound, which is a value or a list of alternatives, existed before and has lost none of them. */
 static bool keeps_alternatives(const json_t *now, const json_t *before)
 {
@@ -202,8 +176,7 @@ static bool is_narrower(const json_t *role, const json_t *before)
             !keeps_alternatives(now, json_object_get(before, bounds[i])))
             return true;
     }
-    json_object_foreach(json_map_at(role, "bound_claims"), name, now)
-    {
+    json_object_foreach(json_map_at(role, "bound_claims"), name, now) {
         if ((uses_globs(before) && !uses_globs(role)) ||
             !keeps_alternatives(now, json_object_get(json_map_at(before, "bound_claims"), name)))
             return true;
@@ -268,6 +241,8 @@ int jwt_role_write(struct request *req)
         rc = check_mappings(req, role);
     if (rc == OK)
         rc = check_bounds(req, role);
+    if (rc == OK)
+        rc = check_issuer(req, role);
     if (rc == OK)
         take_require_groups(req, role, before);
     note_rebinding(role, before);

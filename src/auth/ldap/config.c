@@ -72,8 +72,8 @@ const struct field ldap_config_fields[] = {
      "groupfilter."},
     {REQUIRE_GROUPS, FIELD_BOOL,
      "Whether to refuse a user if the directory hides their entry, their tokenGroups or a group among those. "
-     "Policies that deny need this. Otherwise the groups that were found count, and the user gets a warning. Default: "
-     "false."},
+     "Default: refuse only if a group of this mount has a policy that restricts. With false, only if the user is known "
+     "to be in that group."},
     {"use_pre111_group_cn_behavior", FIELD_BOOL, "Stored and returned, but has no effect.", .flags = FIELD_OBSOLETE},
     {"request_timeout", FIELD_DURATION, "How long to wait for a response. Default: 90s."},
     {"connection_timeout", FIELD_DURATION, "How long to wait for a connection. Default: 30s."},

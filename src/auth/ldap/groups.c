@@ -64,5 +64,5 @@ int person_find_groups(struct request *req, const json_t *config, struct person 
                                                           : find_by_filter(req, config, person, &gap, &err);
     if (rc != OK)
         return ldap_fail_lookup(req, &err);
-    return gap != NULL ? groups_incomplete(req, &person->groups, json_flag(config, REQUIRE_GROUPS, false), gap) : OK;
+    return gap != NULL ? groups_incomplete(req, &person->groups, json_object_get(config, REQUIRE_GROUPS), gap) : OK;
 }

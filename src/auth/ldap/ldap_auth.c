@@ -50,9 +50,10 @@ static const struct library_need libraries[] = {{"libldap", directory_load_libra
 const struct engine ldap_engine = {
     .type = "ldap",
     .kind = ENGINE_AUTH,
-    .policy_sources = POLICY_SOURCES({.storage = "config", .route = "config"},
-                                     {.storage = "group/", .route = "groups/", .member = "policies", .base = "config"},
-                                     {.storage = "user/", .route = "users/", .member = "policies", .base = "config"}),
+    .policy_sources = POLICY_SOURCES(
+        {.storage = "config", .route = "config"},
+        {.storage = "group/", .route = "groups/", .member = "policies", .base = "config", .is_group = true},
+        {.storage = "user/", .route = "users/", .member = "policies", .base = "config"}),
     .description = "",
     .routes = ldap_routes,
     .run_timer = ldap_run_timer,

@@ -4,13 +4,14 @@
 
 #include "auth/ldap/ldap_private.h"
 #include "base/json.h"
+#include "core/engine/login_denial.h"
 #include "core/engine/token_params.h"
 #include "storage/txn/path.h"
 
 static const char refused[] = "ldap operation failed: failed to bind as user";
 
 /* Those of all tokens, his own, and those of his groups: in the directory, and here. A new reference. */
-static int policies_of(struct request *req, const json_t *config, const struct person *person, json_t **ret_policies)
+static int policies_of(struct request *req, const json_t *config, struct person *person, json_t **ret_policies)
 {
     json_t *policies = json_array();
     request_own(req, policies);
@@ -18,6 +19,8 @@ static int policies_of(struct request *req, const json_t *config, const struct p
     int rc = ldap_map_add(req, "user/", person->name, policies, person->groups.names);
     for (size_t i = 0; rc == OK && i < json_array_size(person->groups.names); i++)
         rc = ldap_map_add(req, "group/", json_string_value(json_array_get(person->groups.names, i)), policies, NULL);
+    if (rc == OK)
+        rc = groups_check_missing(req, person_alias(config, person), policies, &person->groups);
     if (rc == OK)
         *ret_policies = token_policies_clean(policies);
     return rc;

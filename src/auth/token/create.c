@@ -14,6 +14,7 @@
 #include "base/glob.h"
 #include "base/json.h"
 #include "core/records/identity/holder.h"
+#include "core/records/identity/login_alias.h"
 #include "core/records/identity/origin.h"
 #include "core/records/mount/mount.h"
 #include "core/records/namespace/namespace.h"
@@ -23,7 +24,9 @@
 
 const struct field token_create_fields[] = {
     {"id", FIELD_STRING, "The ID to give the token; requires root or sudo. Default: a generated one."},
-    {"policies", FIELD_STRINGS, "The policies of the token. Default: those of the parent."},
+    {"policies", FIELD_STRINGS,
+     "The policies of the token. If any are named, the other policies of the entity and its groups only restrict it. "
+     "Default: all that the parent has."},
     {"meta", FIELD_KV, "Metadata that is shown and audited with the token."},
     {"no_parent", FIELD_BOOL, "Whether to create the token without a parent; requires root or sudo."},
     {"no_default_policy", FIELD_BOOL, "Whether to create the token without the policy default."},
@@ -57,11 +60,19 @@ static int check_alias(struct request *req, const json_t *role)
     return OK;
 }
 
+static bool inherits_entity(struct request *req, const struct token_order *order)
+{
+    return order->parent != NULL && req->token->entity_id[0] != '\0' && field_str(req, "entity_alias", "")[0] == '\0';
+}
+
 /* Whose it is: that of the alias at this mount, or else that of the maker, if it is a child of his. */
 static int choose_holder(struct request *req, struct token_order *order)
 {
     const char *alias = field_str(req, "entity_alias", "");
-    order->entity_id = order->parent != NULL ? req->token->entity_id : NULL;
+    if (inherits_entity(req, order)) {
+        order->entity_id = req->token->entity_id;
+        order->login = login_alias_read(req->token->record);
+    }
     if (alias[0] == '\0')
         return OK;
     int rc = holder_login(req, req->mount, alias, NULL, &order->entity_id);
@@ -216,8 +227,7 @@ static void warn_of_missing(struct request *req, const json_t *policies)
 {
     const json_t *policy;
     size_t i;
-    json_array_foreach(policies, i, policy)
-    {
+    json_array_foreach(policies, i, policy) {
         if (!policy_exists(req, json_string_value(policy)))
             reply_warn(req, "Policy \"%s\" does not exist", json_string_value(policy));
     }
@@ -242,9 +252,7 @@ static int read_order(struct request *req, const json_t *role, struct token_orde
         rc = fail(req, ERR_INVALID, "token IDs can only be manually specified in the root namespace");
     if (rc == OK)
         rc = read_durations(req, ret_order);
-    if (rc == OK)
-        rc = check_privileged(req, ret_order, role);
-    return rc == OK ? token_choose_policies(req, role, &ret_order->policies) : rc;
+    return rc == OK ? check_privileged(req, ret_order, role) : rc;
 }
 
 static void warn_of_choice(struct request *req, const struct token_order *order)
@@ -266,7 +274,9 @@ static int create(struct request *req, const char *role_name, const json_t *role
         order_by_role(req, role_name, role, &order);
     else
         order_by_parent(req, orphan, &order);
-    rc = check_batch(req, &order);
+    rc = token_choose_policies(req, role, inherits_entity(req, &order), &order);
+    if (rc == OK)
+        rc = check_batch(req, &order);
     if (rc == OK)
         rc = decide_end(req, &order);
     if (rc == OK)

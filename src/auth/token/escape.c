@@ -9,6 +9,7 @@
 #include "core/engine/record.h"
 #include "core/engine/request.h"
 #include "core/pipeline/request_hold.h"
+#include "core/records/identity/login_alias.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/policy/policy_escape.h"
 #include "core/records/policy_advice/policy_simulate.h"
@@ -22,9 +23,16 @@ static int simulate(struct request *req, const struct token_order *order, json_t
 {
     static const char everything[] = "path \"*\" { capabilities = [\"create\", \"read\", \"update\", \"patch\", "
                                      "\"delete\", \"list\", \"scan\", \"subscribe\", \"sudo\"] }";
+    json_t *record = json_object();
+    request_own(req, record);
+    login_alias_write(order->login, record);
     struct principal principal = {
         .kind = PRINCIPAL_TOKEN,
-        .token = {.namespace = req->namespace, .entity_id = entity_of(order), .policies = policies},
+        .token = {.namespace = req->namespace,
+                  .entity_id = entity_of(order),
+                  .entity_scope = order->entity_scope,
+                  .policies = policies,
+                  .record = record},
     };
     struct policy *any = NULL;
     int rc = json_list_has(policies, ANY_POLICY) ? policy_parse_within(req->namespace->path, ANY_POLICY, everything,
@@ -133,18 +141,21 @@ static int find_descendants(struct request *req, const struct token_order *order
 
 /* ---- The check ---- */
 
-static bool inherits_everything(const struct request *req, const struct token_order *order)
+static bool inherits_everything(struct request *req, const struct token *creator, const struct token_order *order)
 {
-    return namespace_is_same(req->namespace, req->token->namespace) &&
-           strcmp(entity_of(order), req->token->entity_id) == 0 && json_equal(order->policies, req->token->policies);
+    return namespace_is_same(req->namespace, creator->namespace) && strcmp(entity_of(order), creator->entity_id) == 0 &&
+           json_equal(order->policies, creator->policies) && field_str(req, "entity_alias", "")[0] == '\0' &&
+           (order->entity_scope == creator->entity_scope || json_equal(order->entity_scope, creator->entity_scope));
 }
 
-static int compare_with_creator(struct request *req, const struct token_order *order)
+static int compare_with_creator(struct request *req, struct token *creator, const struct token_order *order)
 {
     struct token_acls acls = {.approvers_satisfy = hold_approvers_satisfy};
+    if (inherits_everything(req, creator, order))
+        return OK;
     int rc = request_takes_time(req);
     if (rc == OK)
-        rc = policy_acl(req, req->token, NULL, &acls.creator);
+        rc = policy_acl(req, creator, NULL, &acls.creator);
     if (rc == OK)
         rc = simulate(req, order, order->policies, &acls.created);
     if (rc == OK && !order->is_batch && order->num_uses == 0) /* the others cannot create tokens */
@@ -157,13 +168,28 @@ static int compare_with_creator(struct request *req, const struct token_order *o
     return rc;
 }
 
-int token_check_escape(struct request *req, const struct token_order *order)
+/* A scoped token can do no more than it could without its scope, so it is enough that either keeps the approvals. */
+static int check_creator(struct request *req, struct token *creator, const struct token_order *order)
 {
-    if (req->token->is_root || inherits_everything(req, order))
-        return OK;
     struct acl *acl = NULL;
-    int rc = policy_acl(req, req->token, request_whole_path(req, req->path), &acl);
+    int rc = policy_acl(req, creator, request_whole_path(req, req->path), &acl);
     bool is_controlled = rc == OK && acl_has_control_group(acl);
     acl_unref(acl);
-    return is_controlled ? compare_with_creator(req, order) : rc;
+    if (!is_controlled || (rc = compare_with_creator(req, creator, order)) != ERR_DENIED || order->entity_scope == NULL)
+        return rc;
+    struct token_order unscoped = *order;
+    unscoped.entity_scope = NULL;
+    req->err = (struct err){0};
+    req->denial_reason = NULL;
+    return compare_with_creator(req, creator, &unscoped);
+}
+
+int token_check_escape(struct request *req, const struct token_order *order)
+{
+    if (req->token->is_root || inherits_everything(req, req->token, order))
+        return OK;
+    struct token unscoped = *req->token; /* has the control groups of the creator's ceiling */
+    unscoped.entity_scope = NULL;
+    int rc = check_creator(req, req->token, order);
+    return rc == OK && req->token->has_ceiling ? check_creator(req, &unscoped, order) : rc;
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/format.h"
 #include "base/glob.h"
 #include "base/json.h"
 #include "core/records/namespace/namespace.h"
@@ -40,8 +41,7 @@ static const char *quoted(struct request *req, const json_t *names)
     struct buf text = BUF_INIT;
     const json_t *name;
     size_t i;
-    json_array_foreach(names, i, name)
-    {
+    json_array_foreach(names, i, name) {
         buf_printf(&text, "%s\"%s\"", i > 0 ? " " : "", json_string_value(name));
     }
     const char *all = arena_printf(&req->arena, "[%s]", buf_str(&text));
@@ -56,10 +56,14 @@ static bool has_items(const json_t *role, const char *name)
     return json_array_size(json_list_at(role, name)) > 0;
 }
 
+static bool has_allowed(const json_t *role)
+{
+    return has_items(role, "allowed_policies") || has_items(role, "allowed_policies_glob");
+}
+
 static bool has_lists(const json_t *role)
 {
-    return has_items(role, "allowed_policies") || has_items(role, "allowed_policies_glob") ||
-           has_items(role, "disallowed_policies") || has_items(role, "disallowed_policies_glob");
+    return has_allowed(role) || has_items(role, "disallowed_policies") || has_items(role, "disallowed_policies_glob");
 }
 
 static bool is_disallowed(const json_t *role, const char *policy)
@@ -70,8 +74,7 @@ static bool is_disallowed(const json_t *role, const char *policy)
 
 bool token_role_gives_policy(const json_t *role, const char *policy)
 {
-    bool names_allowed = has_items(role, "allowed_policies") || has_items(role, "allowed_policies_glob");
-    bool is_allowed = !names_allowed || json_list_has(json_list_at(role, "allowed_policies"), policy) ||
+    bool is_allowed = !has_allowed(role) || json_list_has(json_list_at(role, "allowed_policies"), policy) ||
                       glob_list_fits(json_list_at(role, "allowed_policies_glob"), policy);
     return has_lists(role) && is_allowed && !is_disallowed(role, policy);
 }
@@ -80,8 +83,7 @@ static int check_allowed(struct request *req, const json_t *role, const json_t *
 {
     const json_t *globs = json_list_at(role, "allowed_policies_glob"), *policy;
     size_t i;
-    json_array_foreach(policies, i, policy)
-    {
+    json_array_foreach(policies, i, policy) {
         const char *name = json_string_value(policy);
         if (!json_list_has(allowed, name) && !glob_list_fits(globs, name))
             return fail(req, ERR_INVALID,
@@ -95,8 +97,7 @@ static int check_disallowed(struct request *req, const json_t *role, const json_
 {
     const json_t *policy;
     size_t i;
-    json_array_foreach(policies, i, policy)
-    {
+    json_array_foreach(policies, i, policy) {
         if (is_disallowed(role, json_string_value(policy)))
             return fail(req, ERR_INVALID, "token policy \"%s\" is disallowed by this role", json_string_value(policy));
     }
@@ -106,7 +107,7 @@ static int check_disallowed(struct request *req, const json_t *role, const json_
 static int choose_by_role(struct request *req, const json_t *role, json_t **ret_policies)
 {
     const json_t *given = field_json(req, "policies");
-    bool names_allowed = has_items(role, "allowed_policies") || has_items(role, "allowed_policies_glob");
+    bool names_allowed = has_allowed(role);
     bool add_default = !field_bool(req, "no_default_policy", false) &&
                        !json_flag(role, "token_no_default_policy", false) && !is_disallowed(role, "default");
     json_t *allowed = sanitized(req, json_list_at(role, "allowed_policies"), add_default), *policies;
@@ -130,8 +131,7 @@ static bool is_subset(const json_t *policies, const json_t *of)
 {
     const json_t *policy;
     size_t i;
-    json_array_foreach(policies, i, policy)
-    {
+    json_array_foreach(policies, i, policy) {
         if (!json_list_has(of, json_string_value(policy)))
             return false;
     }
@@ -148,7 +148,17 @@ static int choose_for_below(struct request *req, json_t **ret_policies)
     return OK;
 }
 
-static int choose_by_parent(struct request *req, json_t **ret_policies)
+/* The named policies, but for those that the new token has through its entity. */
+static json_t *outside_scope(struct request *req, const json_t *named, const json_t *scope)
+{
+    json_t *own = sanitized(req, named, false);
+    for (size_t i = json_array_size(own); i > 0; i--)
+        if (json_list_has(scope, json_string_value(json_array_get(own, i - 1))))
+            json_array_remove(own, i - 1);
+    return own;
+}
+
+static int choose_by_parent(struct request *req, const json_t *scope, json_t **ret_policies)
 {
     const struct token *parent = req->token;
     const json_t *given = field_json(req, "policies");
@@ -157,11 +167,43 @@ static int choose_by_parent(struct request *req, json_t **ret_policies)
         *ret_policies = sanitized(req, parent->policies, false);
         return OK;
     }
-    if (!is_privileged(req) && !is_subset(sanitized(req, given, false), parent->policies))
+    const json_t *own = outside_scope(req, given, scope);
+    if (!is_privileged(req) && !is_subset(own, parent->policies))
         return fail(req, ERR_INVALID, "child policies must be subset of parent");
     bool may_default = is_privileged(req) || json_list_has(parent->policies, "default");
-    *ret_policies = sanitized(req, given, wants_default && may_default);
+    *ret_policies = sanitized(req, own, wants_default && may_default);
     return OK;
+}
+
+/* ---- The policies of the entity ---- */
+
+/*
+ * Whether a policy that the creator has through its entity counts for the new token in the same way. One that the
+ * creator may give for good becomes the token's own instead.
+ */
+static bool stays_in_scope(struct request *req, const json_t *role, const json_t *named, const char *policy)
+{
+    if (has_lists(role))
+        return !has_allowed(role) && named == NULL && !is_disallowed(role, policy);
+    return json_list_has(named, policy) && !is_privileged(req) && !json_list_has(req->token->policies, policy);
+}
+
+/* A token for which neither the request nor the role names policies has the scope of its creator. */
+static json_t *choose_scope(struct request *req, const json_t *role)
+{
+    const json_t *given = field_json(req, "policies");
+    const json_t *named =
+        json_array_size(given) > 0 ? sanitized(req, given, !field_bool(req, "no_default_policy", false)) : NULL;
+    if ((named == NULL && !has_lists(role)) || request_format(req) < FORMAT_2_7)
+        return req->token->entity_scope;
+    json_t *scope = json_array(), *policy;
+    size_t i;
+    request_own(req, scope);
+    json_array_foreach(req->token->identity_policies, i, policy) {
+        if (stays_in_scope(req, role, named, json_string_value(policy)))
+            json_array_append_new(scope, json_copy(policy));
+    }
+    return scope;
 }
 
 /* ---- Either ---- */
@@ -173,13 +215,14 @@ static void drop_default(json_t *policies)
             json_array_remove(policies, i);
 }
 
-int token_choose_policies(struct request *req, const json_t *role, json_t **ret_policies)
+int token_choose_policies(struct request *req, const json_t *role, bool inherits_entity, struct token_order *order)
 {
     json_t *policies = NULL;
+    order->entity_scope = inherits_entity ? choose_scope(req, role) : NULL;
     bool is_below = !namespace_is_same(req->namespace, req->token->namespace);
     int rc = has_lists(role) ? choose_by_role(req, role, &policies)
              : is_below      ? choose_for_below(req, &policies)
-                             : choose_by_parent(req, &policies);
+                             : choose_by_parent(req, order->entity_scope, &policies);
     if (rc != OK)
         return rc;
     if (field_bool(req, "no_default_policy", false))
@@ -188,6 +231,6 @@ int token_choose_policies(struct request *req, const json_t *role, json_t **ret_
         return fail(req, ERR_INVALID, "cannot assign policy \"response-wrapping\"");
     if (json_list_has(policies, "root") && !req->token->is_root)
         return fail(req, ERR_INVALID, "root tokens may not be created without parent token being root");
-    *ret_policies = policies;
+    order->policies = policies;
     return OK;
 }

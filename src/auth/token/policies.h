@@ -9,11 +9,15 @@
 
 #include "core/engine/engine.h"
 
+struct token_order;
+
 /*
- * By the request's fields policies and no_default_policy, its token, and the role, if any (else NULL). Sorted, lower
- * case, each once; belongs to the request. ERR_INVALID with Vault's sentences.
+ * Sets the order's policies and entity_scope by the request's fields policies and no_default_policy, its token, and the
+ * role, if any (else NULL). Both are sorted, in lower case, and belong to the request. inherits_entity: the new token
+ * gets its creator's entity. ERR_INVALID with Vault's sentences.
  */
-int token_choose_policies(struct request *req, const json_t *role, json_t **ret_policies) MUST_CHECK;
+int token_choose_policies(struct request *req, const json_t *role, bool inherits_entity,
+                          struct token_order *order) MUST_CHECK;
 /* Whether a token that is made with the role can have the policy, if its maker does not have it. */
 bool token_role_gives_policy(const json_t *role, const char *policy);
 

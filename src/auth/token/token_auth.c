@@ -35,7 +35,7 @@ static int reply_token(struct request *req, const struct token *token, const cha
     if (rc != OK)
         return rc;
     buf_reserve(&text, 1024);
-    token_put(&text, req, token, policies, show_id);
+    token_put(&text, req, token, token_scoped_policies(req, token->entity_scope, policies), show_id);
     reply_data_text(req, &text);
     return OK;
 }

@@ -1,24 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* login_denial.h — what a user would gain by leaving the external groups of a mount. */
+/* login_denial.h — keeps a login that may lack some of the user's groups from lifting their restrictions. */
 #ifndef COFFER_CORE_ENGINE_LOGIN_DENIAL_H
 #define COFFER_CORE_ENGINE_LOGIN_DENIAL_H
 
-#include <jansson.h>
-
-#include "base/err.h"
-
-struct request;
-
-/* Adds the names of the policies that the mount's logins can give to their tokens. */
-typedef int login_policy_lister(struct request *req, json_t *names);
+#include "core/engine/login_lookup.h"
 
 /*
- * Finds a restricting policy that the entity with this alias has only through the external groups of req->mount. A
- * policy restricts if a denial, control group or narrower rule in it limits one of the user's other policies. A login
- * that reports no groups would remove it from all of the entity's tokens. ret_policy is its name, owned by the request,
- * or NULL if there is none.
+ * Refuses a GROUPS_INCOMPLETE or GROUPS_WAIVED lookup with 400 if a missing group restricts: one of its policies has a
+ * denial, a control group or a narrower rule. Otherwise the result becomes GROUPS_FOUND. Other results stay as they
+ * are. The error names the group, so call this after all other checks of the login or renewal.
+ *
+ * alias: the user's name at req->mount. policies: those that the token gets from the auth method, or NULL.
  */
-int login_find_group_denial(struct request *req, const char *alias, login_policy_lister *list_policies,
-                            const char **ret_policy) MUST_CHECK;
+int groups_check_missing(struct request *req, const char *alias, const json_t *policies,
+                         struct group_lookup *lookup) MUST_CHECK;
 
 #endif

@@ -33,24 +33,25 @@ int groups_unknown(struct request *req, const char *reason)
     return rc;
 }
 
-int groups_incomplete(struct request *req, struct group_lookup *lookup, bool is_required, const char *reason)
+int groups_incomplete(struct request *req, struct group_lookup *lookup, const json_t *is_required, const char *reason)
 {
-    if (is_required) {
+    if (json_is_true(is_required)) {
         lookup->result = GROUPS_UNKNOWN;
         return groups_unknown(req, reason);
     }
-    lookup->warning = arena_join(&req->arena, "groups may be missing: ", reason,
-                                 ". An administrator can refuse such logins with " REQUIRE_GROUPS "=true.", NULL);
+    lookup->result = json_is_false(is_required) ? GROUPS_WAIVED : GROUPS_INCOMPLETE;
+    lookup->gap = arena_strdup(&req->arena, reason);
     return OK;
 }
 
 int groups_accept(struct request *req, const struct group_lookup *lookup)
 {
-    if (lookup->result == GROUPS_UNKNOWN)
+    if (lookup->result != GROUPS_FOUND && lookup->result != GROUPS_UNCHANGED)
         return groups_unknown(req, "the auth method has not looked them up");
-    if (lookup->warning != NULL) {
-        login_log_unknown(req, lookup->warning);
-        reply_warn(req, "%s", lookup->warning);
+    if (lookup->gap != NULL) {
+        const char *warning = arena_join(&req->arena, "groups may be missing: ", lookup->gap, NULL);
+        login_log_unknown(req, warning);
+        reply_warn(req, "%s", warning);
     }
     return OK;
 }

@@ -23,12 +23,15 @@ enum group_result {
     GROUPS_UNKNOWN,
     GROUPS_FOUND,     /* `names` replace the stored memberships; an empty array is "certainly none" */
     GROUPS_UNCHANGED, /* a renewal that has no newer information than the last login */
+    /* `names` may lack groups. groups_check_missing() refuses these, or makes them GROUPS_FOUND: */
+    GROUPS_INCOMPLETE, /* refused if any group of the mount that is not among them restricts */
+    GROUPS_WAIVED,     /* refused only if the user is in such a group, and would leave it */
 };
 
 struct group_lookup {
     enum group_result result;
-    json_t *names;       /* an array of strings; owned by the request */
-    const char *warning; /* why `names` may be incomplete, or NULL */
+    json_t *names;   /* an array of strings; owned by the request */
+    const char *gap; /* why `names` may be incomplete, or NULL */
 };
 
 /* Takes over the reference to `names`. */
@@ -41,9 +44,9 @@ int groups_unknown(struct request *req, const char *reason) MUST_CHECK;
 
 /*
  * Handles an answer that may omit groups but that some healthy services also give, such as a token without the groups
- * claim. If is_required, the result is unknown. Otherwise the groups found so far apply, with a warning.
+ * claim. is_required is true (the result is unknown), false (GROUPS_WAIVED), or NULL if unset (GROUPS_INCOMPLETE).
  */
-int groups_incomplete(struct request *req, struct group_lookup *lookup, bool is_required,
+int groups_incomplete(struct request *req, struct group_lookup *lookup, const json_t *is_required,
                       const char *reason) MUST_CHECK;
 
 /*
@@ -54,7 +57,7 @@ void login_log_unknown(struct request *req, const char *reason);
 /* Calls login_log_unknown() with the request's error if rc is ERR_UPSTREAM or ERR_UPSTREAM_BUSY. */
 void login_log_upstream_error(struct request *req, int rc);
 
-/* Called by the core before it applies a lookup. Refuses an unknown result, and passes on any warning. */
+/* Called by the core before it applies a lookup. Refuses an unknown or unchecked result, and warns of a gap. */
 int groups_accept(struct request *req, const struct group_lookup *lookup) MUST_CHECK;
 
 #endif

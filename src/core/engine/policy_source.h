@@ -10,6 +10,7 @@ struct policy_source {
     const char *route;   /* the matching API path: "users/" */
     const char *member;  /* the member with the policies (list or comma-separated); NULL: "token_policies" */
     const char *base;    /* a record whose token settings apply as well; or NULL */
+    bool is_group;       /* each record is for a group that the method looks up */
     /* The next two members apply if all logins through one record get the same alias. */
     bool name_is_alias;
     const char *alias_member;  /* the member with the alias, which is a credential and is never shown */

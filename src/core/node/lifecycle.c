@@ -160,6 +160,8 @@ static int prepare_active(struct core *core, uint64_t epoch, struct err *err)
 {
     int rc = request_run_internal(core, epoch, realm_settle_restore, NULL, err);
     if (rc == OK)
+        rc = request_run_internal(core, epoch, quarantine_settle_copy, NULL, err);
+    if (rc == OK)
         rc = follow_audit_watched(core, epoch, err);
     if (rc == ERR_INVALID)
         core_note_audit(core, false); /* where one cannot be opened on this node, another may do better */

@@ -2,6 +2,7 @@
 /* request_login.c — turns what an auth method has granted into a token, or asks for a second factor first. */
 #include <string.h>
 
+#include "base/format.h"
 #include "base/json.h"
 #include "core/pipeline/request_private.h"
 #include "core/records/identity/holder.h"
@@ -46,12 +47,12 @@ static bool login_is_batch(const struct request *req)
     return strcmp(mount, "default-batch") == 0;
 }
 
-static int find_holder(struct request *req, const char **ret_id)
+static int find_holder(struct request *req, struct token_order *order)
 {
-    int rc = holder_login(req, req->mount, req->auth.alias, req->auth.alias_metadata, ret_id);
-    if (rc == OK)
-        rc = member_report(req, *ret_id, &req->auth.groups);
-    return rc;
+    if (request_format(req) >= FORMAT_2_7)
+        order->login = (struct login_alias){req->mount->accessor, req->auth.alias_metadata};
+    int rc = holder_login(req, req->mount, req->auth.alias, req->auth.alias_metadata, &order->entity_id);
+    return rc == OK ? member_report(req, order->entity_id, &req->auth.groups) : rc;
 }
 
 int token_create_login(struct request *req)
@@ -87,7 +88,7 @@ int token_create_login(struct request *req)
     if (rc == OK && json_list_has(policies, "response-wrapping")) /* this policy marks wrapping tokens */
         rc = fail(req, ERR_INVALID, "cannot assign policy \"response-wrapping\"");
     if (rc == OK && req->auth.alias != NULL && req->auth.alias[0] != '\0')
-        rc = find_holder(req, &order.entity_id);
+        rc = find_holder(req, &order);
     if (rc == OK)
         rc = mfa_login(req, &order, &req->auth_reply);
     json_decref(policies);

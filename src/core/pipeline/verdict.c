@@ -42,8 +42,12 @@ struct acl_verdict request_verdict(struct request *req, const struct acl *acl, c
                                          .wrap_ttl_s = req->wrap_ttl_s,
                                          .is_routed = true};
     struct acl_verdict verdict = acl_decide(req, acl, &question);
-    if (has_flag(req, ROUTE_CHECKS_RIGHTS) && is_unregulated(req, acl, &question, &verdict))
-        return (struct acl_verdict){.allowed = true, .sudo = verdict.sudo};
+    if (has_flag(req, ROUTE_CHECKS_RIGHTS) && is_unregulated(req, acl, &question, &verdict)) {
+        struct acl_verdict above = acl_ceiling(acl) != NULL ? request_verdict(req, acl_ceiling(acl), path, operation)
+                                                            : (struct acl_verdict){.allowed = true};
+        above.sudo = verdict.sudo;
+        return above;
+    }
     if (has_flag(req, ROUTE_SUDO) && !verdict.sudo && (verdict.allowed || acl_reason_is_conditional(verdict.reason))) {
         verdict.allowed = false;
         verdict.reason = ACL_NEEDS_SUDO;
@@ -116,10 +120,10 @@ int request_deny_by_acl(struct request *req, const struct acl *acl, const char *
     req->denial_rule = acl_deciding_rule(&decision);
     request_own(req, req->denial_rule);
     /*
-     * Writes get no explanation if the ACL has a second set of rules that must also pass (acl_has_ceiling()). Create
+     * Writes get no explanation if the ACL has a second set of rules that must also pass (acl_ceiling()). Create
      * and update could then fail at different rules, which would reveal whether the record exists.
      */
-    if (request_may_see_rules(req, acl) && !(acl_has_ceiling(acl) && operation_writes(req->operation)))
+    if (request_may_see_rules(req, acl) && !(acl_ceiling(acl) != NULL && operation_writes(req->operation)))
         req->pipeline->denial_header = denial_header(req, decision);
     return request_deny_by_policy(req, acl_reason_name(verdict.reason));
 }

@@ -63,7 +63,7 @@ static int add_claims(struct request *req, const json_t *role, json_t *claims)
 {
     const char *template = json_str(role, "template", "");
     json_t *more;
-    int rc = template[0] != '\0' ? oidc_claims(req, template, req->token->entity_id, &more) : ERR_INVALID;
+    int rc = template[0] != '\0' ? oidc_claims(req, template, holder_subject(req->token), &more) : ERR_INVALID;
     if (rc == OK)
         json_object_update_missing(claims, more);
     return rc == ERR_INVALID ? OK : rc;

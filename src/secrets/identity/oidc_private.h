@@ -11,6 +11,7 @@
 
 #include <jansson.h>
 
+#include "core/records/identity/holder.h"
 #include "core/records/oidc/issuer.h"
 #include "core/engine/request.h"
 #include "secrets/identity/oidc_record.h"
@@ -18,7 +19,8 @@
 /* ---- oidc_template.c ---- */
 
 /* The claims of a template for an entity ("": for nobody, to see whether it can be read). ERR_INVALID, said. */
-int oidc_claims(struct request *req, const char *template, const char *entity_id, json_t **ret_claims) MUST_CHECK;
+int oidc_claims(struct request *req, const char *template, struct template_subject subject,
+                json_t **ret_claims) MUST_CHECK;
 
 /* ---- oidc_role.c ---- */
 

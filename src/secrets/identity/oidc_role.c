@@ -32,7 +32,7 @@ int oidc_take_template(struct request *req, json_t *role)
         return fail(req, ERR_INVALID, "a template is at most %d bytes long", TEMPLATE_TEXT_MAX);
     template = arena_strdup(&req->arena, decoded(req, template)); /* it may be the record's, which is written */
     json_object_set_new(role, "template", json_string(template));
-    return template[0] != '\0' ? oidc_claims(req, template, "", &claims) : OK;
+    return template[0] != '\0' ? oidc_claims(req, template, (struct template_subject){""}, &claims) : OK;
 }
 
 /* Its key is there and will be valid for as long; and from now on everybody can check by it. */

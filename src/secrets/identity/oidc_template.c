@@ -12,7 +12,7 @@
 
 struct who {
     struct request *req;
-    const char *entity_id;
+    struct template_subject subject;
 };
 
 /* Claims that only the server makes. */
@@ -53,7 +53,7 @@ static int claim_text(void *arg, const char *name, const char **ret_text)
     *ret_text = time_text(who->req, name);
     if (*ret_text != NULL || strncmp(name, "identity.", 9) != 0)
         return OK;
-    int rc = holder_value(who->req, who->entity_id, name, &value);
+    int rc = holder_value(who->req, who->subject, name, &value);
     if (rc != OK)
         return rc;
     if (value == NULL) {
@@ -77,9 +77,9 @@ static int check_claims(struct request *req, const json_t *claims)
     return OK;
 }
 
-int oidc_claims(struct request *req, const char *template, const char *entity_id, json_t **ret_claims)
+int oidc_claims(struct request *req, const char *template, struct template_subject subject, json_t **ret_claims)
 {
-    struct who who = {req, entity_id};
+    struct who who = {req, subject};
     struct err err = {0};
     const char *text;
     json_t *claims;

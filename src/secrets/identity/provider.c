@@ -5,6 +5,7 @@
 #include "base/json.h"
 #include "crypto/jwt.h"
 #include "core/context/core.h"
+#include "core/records/identity/login_alias.h"
 #include "core/records/namespace/namespace.h"
 #include "core/engine/carried.h"
 #include "secrets/identity/oidc_private.h"
@@ -76,7 +77,7 @@ int provider_refuse(struct request *req, int status, const char *error, const ch
 /* ---- Scopes ---- */
 
 /* Adds a scope's claims to those of others; ret_twice: one that both have, the arena's, or NULL. */
-static int add_claims(struct request *req, const char *scope_name, const char *entity_id, json_t *owners,
+static int add_claims(struct request *req, const char *scope_name, struct template_subject subject, json_t *owners,
                       json_t *claims, const char **ret_twice)
 {
     json_t *scope, *more = NULL, *value;
@@ -86,9 +87,8 @@ static int add_claims(struct request *req, const char *scope_name, const char *e
         return rc == ERR_NOTFOUND ? OK : rc; /* it was deleted meanwhile */
     if (json_str(scope, "template", "")[0] == '\0')
         return OK;
-    rc = oidc_claims(req, json_str(scope, "template", ""), entity_id, &more);
-    json_object_foreach(more, claim, value)
-    {
+    rc = oidc_claims(req, json_str(scope, "template", ""), subject, &more);
+    json_object_foreach(more, claim, value) {
         const char *owner = json_str(owners, claim, "");
         if (owner[0] != '\0')
             *ret_twice = arena_printf(&req->arena, "\"%s\" in scopes \"%s\", \"%s\"", claim, scope_name, owner);
@@ -98,8 +98,8 @@ static int add_claims(struct request *req, const char *scope_name, const char *e
     return rc;
 }
 
-static int gather_claims(struct request *req, const json_t *scope_names, const char *entity_id, json_t **ret_claims,
-                         const char **ret_twice)
+static int gather_claims(struct request *req, const json_t *scope_names, struct template_subject subject,
+                         json_t **ret_claims, const char **ret_twice)
 {
     json_t *claims = json_object(), *owners = json_object(), *name;
     size_t i;
@@ -107,19 +107,33 @@ static int gather_claims(struct request *req, const json_t *scope_names, const c
     request_own(req, claims);
     request_own(req, owners);
     *ret_twice = NULL;
-    json_array_foreach(scope_names, i, name)
-    {
+    json_array_foreach(scope_names, i, name) {
         if (rc == OK)
-            rc = add_claims(req, json_string_value(name), entity_id, owners, claims, ret_twice);
+            rc = add_claims(req, json_string_value(name), subject, owners, claims, ret_twice);
     }
     *ret_claims = claims;
     return rc;
 }
 
-int provider_claims(struct request *req, const json_t *scope_names, const char *entity_id, json_t **ret_claims)
+int provider_note_login(struct request *req, json_t *code)
 {
+    const struct login_alias login = login_alias_read(req->token->record);
+    const json_t *names = json_list_at(code, "scopes");
+    int rc = OK;
+    for (size_t i = 0; login.accessor != NULL && (rc == OK || rc == ERR_NOTFOUND) && i < json_array_size(names); i++) {
+        json_t *scope;
+        rc = record_load(req, &oidc_scopes, json_string_value(json_array_get(names, i)), &scope);
+        if (rc == OK && strstr(json_str(scope, "template", ""), login.accessor) != NULL)
+            login_alias_write(login, code);
+    }
+    return rc == ERR_NOTFOUND ? OK : rc;
+}
+
+int provider_claims(struct request *req, const json_t *grant, json_t **ret_claims)
+{
+    const struct template_subject subject = {json_str(grant, "entity_id", ""), login_alias_read(grant)};
     const char *twice;
-    int rc = gather_claims(req, scope_names, entity_id, ret_claims, &twice);
+    int rc = gather_claims(req, json_list_at(grant, "scopes"), subject, ret_claims, &twice);
     if (rc == OK && twice != NULL)
         return fail(req, ERR_INVALID, "found scopes with conflicting top-level claim: claim %s", twice);
     return rc;
@@ -134,7 +148,7 @@ static int check_scopes(struct request *req, const json_t *provider)
     const char *twice;
     int rc = record_check_exist(req, "scope", &oidc_scopes, names);
     if (rc == OK)
-        rc = gather_claims(req, names, "", &claims, &twice);
+        rc = gather_claims(req, names, (struct template_subject){""}, &claims, &twice);
     if (rc == OK && twice != NULL)
         reply_warn(req,
                    "Found scope templates with conflicting top-level keys: conflict %s. This may result in an error if "
@@ -198,8 +212,7 @@ int provider_list(struct request *req)
         return rc;
     request_own(req, all);
     json_array_append_new(all, json_string(DEFAULT));
-    json_array_foreach(all, i, name)
-    {
+    json_array_foreach(all, i, name) {
         rc = record_load(req, &oidc_providers, json_string_value(name), &provider);
         if (rc != OK)
             return rc;
@@ -257,8 +270,7 @@ int provider_jwks(struct request *req)
     if (rc != OK)
         return rc;
     request_own(req, names);
-    json_array_foreach(names, i, name)
-    {
+    json_array_foreach(names, i, name) {
         rc = record_load(req, &oidc_clients, json_string_value(name), &client);
         const char *key = rc == OK ? json_str(client, "key", "") : "";
         if (rc == OK && provider_admits(provider, client) && json_object_get(seen, key) == NULL) {

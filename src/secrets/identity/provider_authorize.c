@@ -172,8 +172,9 @@ static int give_code(struct request *req, const struct asked *asked, const char 
     json_object_set_new(code, "challenge", json_string(field_str(req, "code_challenge", "")));
     json_object_set_new(code, "is_hashed",
                         json_boolean(strcmp(field_str(req, "code_challenge_method", ""), "S256") == 0));
-    reply_data(req, json_pack("{s:s, s:s}", "code", carried_seal(req, key, code, GOOD_FOR_S), "state", state));
-    return OK;
+    if ((rc = provider_note_login(req, code)) == OK)
+        reply_data(req, json_pack("{s:s, s:s}", "code", carried_seal(req, key, code, GOOD_FOR_S), "state", state));
+    return rc;
 }
 
 int provider_authorize(struct request *req)

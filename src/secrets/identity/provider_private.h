@@ -44,11 +44,12 @@ int client_exchange(struct request *req, const json_t *client, const json_t *cod
 const char *provider_issuer(struct request *req, const char *name, const json_t *provider);
 bool provider_admits(const json_t *provider, const json_t *client);
 /*
- * The claims of scopes for an entity, the request's. ERR_INVALID, said: two scopes have the same. Their templates do
- * for everybody.
+ * The claims of the scopes of a code or access token, the request's. ERR_INVALID, said: two scopes have the same. Their
+ * templates do for everybody.
  */
-int provider_claims(struct request *req, const json_t *scope_names, const char *entity_id,
-                    json_t **ret_claims) MUST_CHECK;
+int provider_claims(struct request *req, const json_t *grant, json_t **ret_claims) MUST_CHECK;
+/* Adds the alias metadata of the caller's login to a code, but only if a scope needs it: a code travels in a URL. */
+int provider_note_login(struct request *req, json_t *code) MUST_CHECK;
 /* The key of what is sealed; made with the first client. "" before. */
 int provider_carried_key(struct request *req, bool makes, const char **ret_key) MUST_CHECK;
 

@@ -13,6 +13,7 @@
 #include "crypto/jwt.h"
 #include "base/secret.h"
 #include "base/url.h"
+#include "core/records/identity/login_alias.h"
 #include "core/records/identity/origin.h"
 #include "core/records/namespace/namespace.h"
 #include "core/engine/carried.h"
@@ -195,6 +196,7 @@ static const char *access_token(struct request *req, const struct exchange *exch
                   "entity_id", json_object_get(code, "entity_id"));
     request_own(req, access);
     json_object_set(access, "generation", json_object_get(code, "generation"));
+    login_alias_write(login_alias_read(code), access);
     return carried_seal(req, key, access, json_int(exchange->client, "access_token_ttl", 0));
 }
 
@@ -246,7 +248,7 @@ static int exchange_code(struct request *req, struct exchange *exchange)
     if (rc == OK && !is_in)
         return refuse(req, exchange, 400, "invalid_grant", "identity entity not authorized by client assignment");
     if (rc == OK)
-        rc = provider_claims(req, json_list_at(code, "scopes"), entity_id, &more);
+        rc = provider_claims(req, code, &more);
     if (rc == ERR_INVALID)
         return refuse(req, exchange, 400, "invalid_request", arena_strdup(&req->arena, err_text(&req->err)));
     if (rc == OK)
@@ -332,7 +334,7 @@ int provider_userinfo(struct request *req)
     if (rc == ERR_NOTFOUND)
         return provider_refuse(req, 401, "invalid_token", "permission denied", NULL);
     if (rc == OK)
-        rc = provider_claims(req, json_list_at(access, "scopes"), json_str(access, "entity_id", ""), &claims);
+        rc = provider_claims(req, access, &claims);
     if (rc != OK)
         return rc;
     json_object_set(claims, "sub", json_object_get(access, "entity_id"));

@@ -115,3 +115,15 @@ def test_teams_that_single_sign_on_hides_matter_only_for_this_organisation(serve
     for organisations, status in ((f"{ACME}0,1{ACME}", 200), (f"{ACME}", 400), (f"1, {ACME}", 400)):
         github.answers["/user/teams"] = lambda _, ids=organisations: (200, [], {"X-GitHub-SSO": f"partial-results; organizations={ids}"})
         assert server.client().write(f"{mount}/login", token=token).status == status
+
+
+def test_hidden_teams_are_refused_if_a_mapped_team_restricts(server, root, mount, github, unique):
+    root.write(f"sys/policies/acl/{unique}", policy='path "kv/prod" { capabilities = ["read"] }').ok()
+    root.write(f"{mount}/map/teams/interns", value=f"missing,{unique}").ok(204)
+    github.answers["/user/teams"] = lambda _: (200, [], {"X-GitHub-SSO": f"partial-results; organizations={ACME}"})
+    ann = server.client(login(server, mount, "ghp_ann").ok(200).auth["client_token"])
+    root.write(f"sys/policies/acl/{unique}", policy='path "kv/prod" { capabilities = ["deny"] }').ok()
+    login(server, mount, "ghp_ann").refused(400, 'without the group "interns"')
+    ann.write("auth/token/renew-self").refused(400, 'without the group "interns"')
+    root.write(f"{mount}/map/users/ann", value=unique).ok(204)
+    assert unique in login(server, mount, "ghp_ann").ok(200).auth["policies"]

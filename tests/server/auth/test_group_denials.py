@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A login that has not looked at groups lifts no denial where a role of its mount requires groups."""
+"""A login that may lack some of the user's groups lifts none of their restrictions."""
 import copy
 from typing import Any
 
@@ -31,15 +31,15 @@ RESTRICTIONS = {
 class Company:
     """Bob has logged in with the role "staff", which grants kv/*. His external group has the policy "of-group"."""
 
-    def __init__(self, admin: Client, policy: str = DENY, is_required: bool = True) -> None:
+    def __init__(self, admin: Client, policy: str = DENY, **role: Any) -> None:
         self.admin = admin
         admin.write("sys/mounts/kv", type="kv").ok()
         admin.write("kv/prod", password="secret").ok()
         admin.write("sys/policies/acl/staff", policy='path "kv/*" { capabilities = ["read"] }').ok()
         admin.write("sys/policies/acl/of-group", policy=policy).ok()
-        self.group = admin.write("identity/group", type="external", policies="of-group").ok(200).data["id"]
+        self.group = admin.write("identity/group", name="trainees", type="external", policies="of-group").ok(200).data["id"]
         admin.write("identity/group-alias", name="interns", mount_accessor=self.mount("jwt"), canonical_id=self.group).ok()
-        make_role(admin, "auth/jwt", "staff", groups_claim="groups", require_groups=is_required, token_policies="staff")
+        make_role(admin, "auth/jwt", "staff", groups_claim="groups", token_policies="staff", **role)
         auth = self.login("staff", groups=["interns"]).ok(200).auth
         self.bob, self.entity = self.client(auth["client_token"]), auth["entity_id"]
 
@@ -131,11 +131,43 @@ def test_a_denial_that_the_user_keeps_anyway_refuses_no_login(admin: Client, hol
     assert not company.is_member() and not company.bob_reads()
 
 
-def test_where_no_role_requires_groups_the_login_lifts_the_denial_with_a_warning(admin: Client) -> None:
-    company = Company(admin, is_required=False)
-    warning, = company.login("plain").ok(200).warnings
-    assert '"of-group"' in warning and "require_groups=true" in warning
-    assert company.bob_reads()
+@pytest.mark.parametrize("policy", RESTRICTIONS.values(), ids=RESTRICTIONS)
+def test_a_token_without_the_groups_claim_is_refused_if_a_group_restricts(admin: Client, policy: str) -> None:
+    company = Company(admin, policy)
+    for user in "bob", "newcomer":
+        for claims in {}, {"group": ["interns"]}:
+            company.login("staff", sub=user, **claims).refused(400, 'without the group "trainees"')
+    assert company.is_member() and not company.bob_reads()
+    assert not company.login("plain", sub="newcomer").ok(200).warnings
+    assert not company.login("staff", sub="newcomer", groups=[]).ok(200).warnings
+
+
+def test_a_token_without_the_groups_claim_is_refused_if_a_parent_group_restricts(admin: Client) -> None:
+    company = Company(admin, GRANT)
+    admin.write("sys/policies/acl/of-parent", policy=DENY).ok()
+    admin.write("identity/group", policies="of-parent", member_group_ids=[company.group]).ok()
+    company.login("staff", sub="newcomer").refused(400, '"of-parent"')
+
+
+def test_a_token_without_the_groups_claim_is_admitted_if_the_mounts_groups_only_grant(admin: Client) -> None:
+    company = Company(admin, GRANT)
+    admin.write("sys/policies/acl/elsewhere", policy=DENY).ok()
+    admin.write("identity/group", policies="elsewhere").ok()
+    group = admin.write("identity/group", type="external", policies="elsewhere").ok(200).data["id"]
+    admin.write("identity/group-alias", name="interns", mount_accessor=company.mount("other"), canonical_id=group).ok()
+    warning, = company.login("staff").ok(200).warnings
+    assert "groups may be missing" in warning and not company.is_member()
+
+
+def test_require_groups_refuses_such_a_token_even_if_no_group_restricts(admin: Client) -> None:
+    Company(admin, GRANT, require_groups=True).login("staff").refused(400, '"groups" claim not found in token')
+
+
+def test_without_required_groups_only_a_known_member_needs_the_claim(admin: Client) -> None:
+    company = Company(admin, require_groups=False)
+    company.login("staff", sub="newcomer").ok(200)
+    company.login("staff").refused(400, 'without the group "trainees"')
+    assert not company.bob_reads()
 
 
 def test_a_login_at_another_mount_works_and_keeps_the_denial(admin: Client) -> None:

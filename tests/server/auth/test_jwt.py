@@ -442,3 +442,47 @@ def test_a_server_believes_the_authorities_that_its_environment_names(nodes, fak
     node.root.write("sys/auth/jwt", type="jwt").ok(204)
     node.root.write("auth/jwt/config", jwks_url=f"{company.address}/keys").ok(204)
     assert company.requests
+
+
+# ---- Issuers that serve everybody ----
+
+GITHUB = "https://token.actions.githubusercontent.com"
+
+
+def trust(root, unique, key, **config):
+    root.write(f"sys/auth/{unique}-ci", type="jwt").ok(204)
+    root.write(f"auth/{unique}-ci/config", jwt_validation_pubkeys=pem(key), **config).ok(204)
+    return f"auth/{unique}-ci"
+
+
+@pytest.mark.coffer_only
+@pytest.mark.parametrize("issuer", [GITHUB, "https://gitlab.com", "https://accounts.google.com", "https://agent.buildkite.com",
+                                    "https://app.terraform.io", "https://app.eu.terraform.io"])
+def test_a_role_for_a_public_issuer_must_bind_more_than_an_audience(server, root, unique, issuer):
+    key, role = new_key(), {"role_type": "jwt", "user_claim": "sub", "bound_audiences": "coffer"}
+    mount = trust(root, unique, key, bound_issuer=issuer)
+    for loose in {}, {"bound_claims": {}}, {"bound_subject": ""}, {"token_bound_cidrs": "127.0.0.0/8"}, {"bound_claims_type": "glob"}:
+        root.write(f"{mount}/role/r", **role, **loose).refused(400, "bound_subject or bound_claims")
+    for number, bound in enumerate([{"bound_subject": "ann"}, {"bound_claims": {"sub": "ann"}}, {"bound_claims": {"sub": "*"}, "bound_claims_type": "glob"}]):
+        make_role(root, mount, f"r{number}", **bound)
+        login(server, mount, signed(key, iss=issuer), f"r{number}").ok(200)
+    root.write(f"{mount}/role/r0", bound_subject="").refused(400, "bound_subject or bound_claims")
+
+
+@pytest.mark.coffer_only
+def test_a_role_that_was_written_before_the_issuer_was_known_admits_and_renews_nobody(server, root, unique):
+    key = new_key()
+    mount = trust(root, unique, key)
+    make_role(root, mount, bound_subject="ann")
+    earlier = server.client(login(server, mount, signed(key, iss=GITHUB)).ok(200).auth["client_token"])
+    make_role(root, mount, bound_subject="")
+    login(server, mount, signed(key, iss=GITHUB)).refused(400, "bound_subject or bound_claims")
+    earlier.write("auth/token/renew-self").refused(400, "bound_subject or bound_claims")
+
+
+@pytest.mark.parametrize("issuer", [f"{GITHUB}/my-enterprise", "https://gitlab.com.example.com", "https://gitlab.example.com", "https://nomad.example.com"])
+def test_an_audience_is_enough_for_a_private_issuer(server, root, unique, issuer):
+    key = new_key()
+    mount = trust(root, unique, key, bound_issuer=issuer)
+    make_role(root, mount)
+    login(server, mount, signed(key, iss=issuer)).ok(200)

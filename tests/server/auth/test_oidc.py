@@ -114,7 +114,7 @@ def test_groups_are_read_from_userinfo_in_each_form(server, root, mount, tmp_pat
 def test_a_groups_claim_whose_scope_is_missing_gives_a_warning_or_a_refusal(server, root, mount, provider):
     root.write(f"{mount}/config", **provider.config()).ok(204)
     make_role(root, mount, groups_claim="groups")
-    assert "require_groups" in "".join(finish(server, mount, log_in(server, mount)).ok(200).warnings)
+    assert "groups may be missing" in "".join(finish(server, mount, log_in(server, mount)).ok(200).warnings)
     make_role(root, mount, require_groups=True)
     make_role(root, mount, token_ttl="1h")
     assert root.read(f"{mount}/role/staff").ok(200).data["require_groups"] is True
@@ -282,6 +282,18 @@ def test_with_require_groups_a_failed_userinfo_removes_no_group_that_the_id_toke
     liar.service.answers["/info"] = lambda _: (500, {})
     answer_of(server, mount, liar).refused(400, "userinfo failed")
     assert ann.read("auth/token/lookup-self").ok(200).data["identity_policies"] == ["of-the-group"]
+
+
+def test_a_failed_userinfo_is_refused_if_it_could_hide_a_group_that_denies(server, root, mount, liar, unique):
+    make_role(root, mount, groups_claim="groups")
+    root.write(f"sys/policies/acl/{unique}", policy='path "kv/prod" { capabilities = ["deny"] }').ok()
+    group = root.write("identity/group", name=unique, type="external", policies=unique).ok(200).data["id"]
+    root.write("identity/group-alias", name="interns", canonical_id=group, mount_accessor=root.read(f"sys/{mount}").data["accessor"]).ok()
+    liar.service.answers["/info"] = lambda _: (500, {})
+    liar.claims = {"groups": ["other"]}
+    answer_of(server, mount, liar).refused(400, f'without the group "{unique}"')
+    liar.claims = {"groups": ["interns"]}
+    assert answer_of(server, mount, liar).ok(200).auth["identity_policies"] == [unique]
 
 
 def test_userinfo_that_somebody_else_has_signed_gives_no_groups(server, root, mount, liar):

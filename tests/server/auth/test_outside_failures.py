@@ -27,13 +27,9 @@ METHODS = [logins.Ldap, logins.LdapWithoutBindDn, logins.TokenGroups, logins.Oid
            logins.GitHubMember, logins.Pod, logins.PodOfAnotherStage, logins.IamUser, logins.IamUserOfAnotherPath, logins.Ocsp,
            logins.OcspRevoked, logins.CrlRevoked]
 
-# Without require_groups, these (call, fault) pairs admit the user with a warning, because a healthy service can give the same
-# response.
-EXEMPT = {
-    logins.OidcWithOptionalClaim: [("GET /info", "claim left out")],
-    logins.GitHubMember: [("GET /user/teams*", "no single sign-on")],
-    logins.TokenGroups: [("* search <SID=*", "no such object")],
-}
+# Without require_groups, these (call, fault) pairs admit the user with a warning: a healthy service can give the same response, and
+# it hides only the group that grants.
+EXEMPT = {logins.TokenGroups: [("* search <SID=*-2000> *", "no such object")]}
 
 # Refusals that need no line in the log, because the service has given a definite answer about the user.
 DEFINITE = [("* bind uid=ann*", "401"), ("* bind ann@*", "401"), ("* bind *ann*", "no such object"), ("* bind *ann*", "unwilling"),
@@ -67,7 +63,7 @@ def log_lines(login: Login) -> int:
 def judge(login: Login, cell: Cell, answer: Answer, earlier: str | None) -> str | None:
     """Returns a description of what is wrong with the outcome, or None if it is correct."""
     if answer.status == 200 and login.rights_of(answer.auth["client_token"]) != login.rights:
-        return "other rights, with a warning" if "require_groups" in "".join(answer.warnings) else "other rights"
+        return "other rights, with a warning" if "groups may be missing" in "".join(answer.warnings) else "other rights"
     if earlier and login.rights_of(earlier) != login.rights:
         return "an earlier token has other rights"
     if answer.status != 200 and login.rights and not cell.is_in(DEFINITE) and not log_lines(login):

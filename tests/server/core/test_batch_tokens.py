@@ -6,6 +6,7 @@ import time
 import pytest
 
 from lib.process import wait_for
+from lib.tenants import create_sealable
 
 pytestmark = pytest.mark.sanitized
 
@@ -282,3 +283,70 @@ def test_tokens_of_a_restored_copy_are_refused_once_all_are_revoked(nodes, node)
     node.unseal()
     node.wait_active()
     assert is_alive(new) and not any(map(is_alive, old))
+
+
+class Copies:
+    """An original cluster with an ordinary and a sealable namespace, and nodes that restore snapshots."""
+    NAMESPACES = ("", "team", "sealable")
+
+    def __init__(self, nodes):
+        self.nodes = nodes
+        self.original = self.new_node()
+        self.original.root.write("sys/namespaces/team").ok(200)
+        self.share = create_sealable(self.original.root, "sealable")
+
+    def new_node(self):
+        node = self.nodes.node()
+        node.start()
+        return node.ready()
+
+    def restore(self, source, target=None, path="snapshot-force"):
+        snapshot, node = source.root.read("sys/storage/raft/snapshot").ok(200).raw, target or self.new_node()
+        node.root.request("POST", f"sys/storage/raft/{path}", raw=snapshot).ok(204)
+        if target is None:
+            wait_for("it is sealed under the snapshot's keys", lambda: node.status()["sealed"])
+            node.keys = source.keys
+        return self.open(node)
+
+    def open(self, node):
+        if node.status()["sealed"]:
+            node.unseal()
+        node.wait_active()
+        node.root.write("sys/namespaces/sealable/unseal", key=self.share).ok(200)
+        return node
+
+    def issue(self, node):
+        return {name: make(node.root.within(name), "create-orphan", policies=["default"])["client_token"] for name in self.NAMESPACES}
+
+    def accepted(self, node, tokens):
+        return tuple(name for name, token in tokens.items() if is_alive(node.client().within(name, token)))
+
+
+@pytest.mark.coffer_only
+def test_a_restored_copy_accepts_the_originals_tokens_but_not_the_reverse(nodes):
+    copies = Copies(nodes)
+    original, every = copies.original, Copies.NAMESPACES
+    old = copies.issue(original)
+    copy = copies.restore(original)
+    new = copies.issue(copy)
+    assert copies.accepted(copy, old) == copies.accepted(copy, new) == every and not copies.accepted(original, new)
+    second = copies.restore(copy)
+    assert copies.accepted(second, old) == copies.accepted(second, new) == every and not copies.accepted(copy, copies.issue(second))
+    copy.restart()
+    assert copies.accepted(copies.open(copy), new) == every
+    copies.restore(copy, copy, "snapshot")
+    assert copies.accepted(second, copies.issue(copy)) == every, "neither a restart nor its own snapshot gives it another key"
+    copies.restore(original, copy, "snapshot")  # needs no force: the copy has the original's keys
+    assert not copies.accepted(original, copies.issue(copy))
+
+
+@pytest.mark.coffer_only
+def test_revoking_all_tokens_of_a_copy_revokes_those_of_both_keys(nodes):
+    copies = Copies(nodes)
+    old = copies.issue(copies.original)
+    copy = copies.restore(copies.original)
+    new = copies.issue(copy)
+    copy.root.write("sys/rotate/batch-tokens").ok(204)
+    assert copies.accepted(copy, old) == copies.accepted(copy, new) == ("sealable",)
+    later = copies.issue(copy)
+    assert copies.accepted(copy, later) == Copies.NAMESPACES and not copies.accepted(copies.original, later)

@@ -7,10 +7,12 @@
  * records its epoch, which is an index of the log, so that the others do not begin another one when they lead later.
  */
 
+#include "base/format.h"
 #include "base/json.h"
 #include "base/json_text.h"
 #include "base/log.h"
 #include "core/node/namespace/realm_seal.h"
+#include "core/node/seal/seal_private.h"
 #include "core/node/state/node_private.h"
 #include "core/engine/request.h"
 #include "core/node/snapshot/quarantine.h"
@@ -18,12 +20,16 @@
 #include "core/records/request/request_run.h"
 #include "core/records/site/site_record.h"
 #include "core/records/site/timeline.h"
+#include "core/records/token/token_batch_keys.h"
 #include "raft/recovered.h"
 #include "storage/snapshot/restore.h"
 #include "storage/txn/batch.h"
 
+/* In the record, until a node is active. Only then can the restored state be decrypted: its keys may be others. */
+#define IS_COPY "is_copy"
+
 /* If a quarantine is already on, its causes are kept, and the new one is added. */
-static void put_record(struct core *core, enum quarantine_cause cause, bool is_restore, struct buf *text)
+static void put_record(struct core *core, enum quarantine_cause cause, bool is_restore, bool is_copy, struct buf *text)
 {
     struct txn *txn = NULL;
     json_t *record = json_pack("{s:I}", "until", (json_int_t)(core_time_ms(core) / 1000)), *former;
@@ -32,6 +38,8 @@ static void put_record(struct core *core, enum quarantine_cause cause, bool is_r
     txn_free(txn);
     if (is_restore)
         realm_note_unsealed(core, record);
+    if (is_copy && cluster_format(core->cluster) >= FORMAT_2_7)
+        json_object_set_new(record, IS_COPY, json_true());
     quarantine_add_cause(record, cause);
     json_put(text, record);
     json_decref(record);
@@ -40,27 +48,40 @@ static void put_record(struct core *core, enum quarantine_cause cause, bool is_r
 int quarantine_begin(struct request *req)
 {
     struct buf text = BUF_INIT;
-    put_record(req->core, CAUSE_RESTORE, false, &text);
+    put_record(req->core, CAUSE_RESTORE, false, false, &text);
     int rc = txn_put_clear(req->txn, TXN_CLEAR_QUARANTINE, text.data, text.len);
     buf_close(&text);
     return rc;
 }
 
-void quarantine_put_begin(struct core *core, enum quarantine_cause cause, struct buf *entry)
+void quarantine_put_begin(struct core *core, enum quarantine_cause cause, bool is_copy, struct buf *entry)
 {
     unsigned char key[STORE_KEY_SIZE];
     struct buf text = BUF_INIT;
-    put_record(core, cause, true, &text);
+    put_record(core, cause, true, is_copy, &text);
     txn_clear_key(TXN_CLEAR_QUARANTINE, key);
     restore_put_record(entry, key, text.data, text.len);
     buf_close(&text);
+}
+
+int quarantine_settle_copy(struct request *req, void *arg)
+{
+    json_t *record;
+    (void)arg;
+    int rc = quarantine_read(req->txn, &record);
+    request_own(req, record);
+    if (rc != OK || !json_flag(record, IS_COPY, false))
+        return rc;
+    json_object_del(record, IS_COPY);
+    rc = batch_keys_rebind(req);
+    return rc == OK ? seal_put_text(req, TXN_CLEAR_QUARANTINE, record) : rc;
 }
 
 int quarantine_put_promotion(struct core *core, int64_t current_ms, struct buf *entry, struct err *err)
 {
     unsigned char key[STORE_KEY_SIZE];
     struct buf text = BUF_INIT;
-    put_record(core, CAUSE_PROMOTION, false, &text);
+    put_record(core, CAUSE_PROMOTION, false, false, &text);
     txn_clear_key(TXN_CLEAR_QUARANTINE, key);
     entry_add_op(entry, &(struct entry_op){.key = key, .value = text.data, .len = text.len});
     buf_close(&text);

@@ -23,8 +23,13 @@
 struct core;
 struct request;
 
-/* Appends the record of a quarantine that begins now to the last log entry of a restore. */
-void quarantine_put_begin(struct core *core, enum quarantine_cause cause, struct buf *entry);
+/*
+ * Appends the record of a quarantine that begins now to the last log entry of a restore. is_copy: the cluster that the
+ * state comes from may still be serving.
+ */
+void quarantine_put_begin(struct core *core, enum quarantine_cause cause, bool is_copy, struct buf *entry);
+/* If the state is such a copy, gives it its own key for batch tokens, once. A job for the node that becomes active. */
+int quarantine_settle_copy(struct request *req, void *arg) MUST_CHECK;
 /* The same in the entry of a forced promotion, which also renews what was alive at current_ms (grace.h). */
 int quarantine_put_promotion(struct core *core, int64_t current_ms, struct buf *entry, struct err *err) MUST_CHECK;
 /* The same in a transaction. */

@@ -41,7 +41,8 @@ struct collecting {
     const void *source;                                          /* of this file, store or copy */
     const struct site_position *position;                        /* of a copy of the primary site; NULL for a restore */
     enum quarantine_cause cause;                                 /* of a restore */
-    uint64_t size;                                               /* about that of all records; 0 if unknown */
+    bool is_forced, is_foreign; /* of a snapshot file. Foreign: see note_own_snapshot() */
+    uint64_t size;              /* about that of all records; 0 if unknown */
     uint64_t epoch;
     uint64_t begin;
     uint32_t number; /* of the next entry with records */
@@ -138,8 +139,10 @@ static int note_own_snapshot(void *arg, const struct store_position *position, c
     (void)position, (void)err;
     int n = len > 0 ? cluster_members(collecting->core->cluster, present, &index) : 0;
     for (int i = 0; i < n; i++)
-        if (present[i].key[0] != '\0' && memmem(members, len, present[i].key, strlen(present[i].key)) != NULL)
+        if (present[i].key[0] != '\0' && memmem(members, len, present[i].key, strlen(present[i].key)) != NULL) {
             collecting->cause = CAUSE_RESTORE;
+            collecting->is_foreign = false;
+        }
     return OK;
 }
 
@@ -235,7 +238,7 @@ static int end(struct collecting *collecting, bool *ret_is_done)
     uint64_t index;
     restore_put_end(&entry, collecting->begin, collecting->number, collecting->count);
     if (collecting->position == NULL) {
-        quarantine_put_begin(core, collecting->cause, &entry);
+        quarantine_put_begin(core, collecting->cause, collecting->is_forced || collecting->is_foreign, &entry);
         timeline_begin_at_restore(&entry);
     }
     int rc = site_put_restored(core, collecting->position, &entry);
@@ -289,6 +292,8 @@ int snapshot_restore(struct core *core, uint64_t epoch, const struct file_range 
                                     .read = read_from_file,
                                     .source = source,
                                     .size = source->size,
+                                    .is_forced = force,
+                                    .is_foreign = true,
                                     .cause = force ? CAUSE_FORCED_RESTORE : CAUSE_RESTORE};
     if (atomic_exchange(&core->node->is_restoring, true))
         return err_set(err, ERR_BUSY, "another snapshot is being restored");

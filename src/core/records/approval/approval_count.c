@@ -276,6 +276,7 @@ int approval_evaluate(struct request *req, struct approval *approval)
     const json_t *requester = json_map_at(approval->record, "requester");
     struct token token = {.namespace = approval->token->namespace,
                           .entity_id = json_str(requester, "entity", ""),
+                          .entity_scope = json_list_at(requester, "entity_scope"),
                           .policies = json_list_at(requester, "policies"),
                           .record = requester};
     json_t *factors = NULL;

@@ -10,6 +10,7 @@
 #include "core/engine/carried.h"
 #include "core/records/approval/approval.h"
 #include "core/records/identity/holder.h"
+#include "core/records/identity/login_alias.h"
 #include "core/records/identity/origin.h"
 #include "core/records/site/timeline.h"
 #include "core/records/token/cubbyhole.h"
@@ -120,6 +121,8 @@ static json_t *describe_requester(const struct request *req)
                                                 (json_int_t)(token->is_batch ? token->expires_s : 0)));
     if (token->is_batch)
         json_object_set_new(requester, "batch_token", json_string(token->hash));
+    json_object_set(requester, "entity_scope", token->entity_scope);
+    login_alias_write(login_alias_read(token->record), requester);
     return requester;
 }
 

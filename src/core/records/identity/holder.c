@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/json.h"
+#include "core/records/identity/login_alias.h"
 #include "core/records/identity/registry.h"
 #include "core/engine/template.h"
 #include "core/records/mount/mount.h"
@@ -155,8 +156,7 @@ static void add_policies(json_t *all, const json_t *record)
 {
     const json_t *name;
     size_t i;
-    json_array_foreach(json_list_at(record, "policies"), i, name)
-    {
+    json_array_foreach(json_list_at(record, "policies"), i, name) {
         if (strcmp(json_string_value(name), "root") != 0)
             json_array_append(all, (json_t *)name);
     }
@@ -180,6 +180,13 @@ int holder_record_policies(struct request *req, const json_t *entity, json_t **r
     }
     json_decref(all);
     return rc;
+}
+
+int holder_group_policies(struct request *req, const char *group_id, json_t **ret_policies)
+{
+    json_t *member = json_pack("{s:s, s:[s]}", "id", group_id, "groups", group_id);
+    request_own(req, member);
+    return holder_record_policies(req, member, ret_policies);
 }
 
 int holder_policies(struct request *req, const char *entity_id, json_t **ret_policies)
@@ -225,8 +232,21 @@ static const json_t *value_of(const json_t *record, const char *name)
     return NULL;
 }
 
+/* The alias as that login left it. */
+static const json_t *alias_of_login(struct request *req, const json_t *alias, struct login_alias login)
+{
+    if (login.accessor == NULL || !json_str_is(alias, "accessor", login.accessor))
+        return alias;
+    json_t *own = json_copy((json_t *)alias);
+    request_own(req, own);
+    json_object_del(own, "metadata");
+    json_object_set(own, "metadata", login.metadata);
+    return own;
+}
+
 /* "<accessor>.name" */
-static int alias_value(struct request *req, const json_t *entity, const char *name, const json_t **ret_value)
+static int alias_value(struct request *req, const json_t *entity, struct login_alias login, const char *name,
+                       const json_t **ret_value)
 {
     const json_t *alias;
     size_t len = strcspn(name, ".");
@@ -234,7 +254,7 @@ static int alias_value(struct request *req, const json_t *entity, const char *na
     int rc = registry_alias_at(req, entity, arena_strndup(&req->arena, name, len), &alias);
     namespace_visit(req, was);
     if (rc == OK && alias != NULL && name[len] == '.')
-        *ret_value = value_of(alias, name + len + 1);
+        *ret_value = value_of(alias_of_login(req, alias, login), name + len + 1);
     return rc;
 }
 
@@ -252,8 +272,7 @@ static int group_value(struct request *req, const json_t *entity, const char *na
     int rc = holder_all_groups(req, entity, &groups);
     if (rc != OK)
         return rc;
-    json_object_foreach(groups, id, group)
-    {
+    json_object_foreach(groups, id, group) {
         const char *own = json_str(group, by_id != NULL ? "id" : "name", "");
         size_t len = by_id != NULL ? strlen(own) : strcspn(which, ".");
         if (strlen(own) == len && strncmp(own, which, len) == 0 && which[len] == '.')
@@ -281,26 +300,32 @@ static int group_list(struct request *req, const json_t *entity, const char *nam
     return OK;
 }
 
-static int entity_value(struct request *req, const json_t *entity, const char *name, const json_t **ret_value)
+static int entity_value(struct request *req, const json_t *entity, struct login_alias login, const char *name,
+                        const json_t **ret_value)
 {
     if (behind(name, "aliases.") != NULL)
-        return alias_value(req, entity, behind(name, "aliases."), ret_value);
+        return alias_value(req, entity, login, behind(name, "aliases."), ret_value);
     if (behind(name, "groups.") != NULL)
         return group_list(req, entity, behind(name, "groups."), ret_value);
     *ret_value = value_of(entity, name);
     return OK;
 }
 
-int holder_value(struct request *req, const char *entity_id, const char *name, const json_t **ret_value)
+struct template_subject holder_subject(const struct token *token)
+{
+    return (struct template_subject){token->entity_id, login_alias_read(token->record)};
+}
+
+int holder_value(struct request *req, struct template_subject subject, const char *name, const json_t **ret_value)
 {
     const json_t *entity;
     const char *of_entity = behind(name, "identity.entity."), *of_groups = behind(name, "identity.groups.");
     *ret_value = NULL;
-    int rc = entity_id[0] != '\0' ? holder_find(req, entity_id, &entity) : ERR_NOTFOUND;
+    int rc = subject.entity_id[0] != '\0' ? holder_find(req, subject.entity_id, &entity) : ERR_NOTFOUND;
     if (rc == OK && of_groups != NULL)
         rc = group_value(req, entity, of_groups, ret_value);
     else if (rc == OK && of_entity != NULL)
-        rc = entity_value(req, entity, of_entity, ret_value);
+        rc = entity_value(req, entity, subject.login, of_entity, ret_value);
     return rc == ERR_NOTFOUND ? OK : rc;
 }
 
@@ -313,7 +338,7 @@ static int value_of_asker(void *arg, const char *name, const char **ret_text)
 {
     const struct asker *asker = arg;
     const json_t *value;
-    int rc = holder_value(asker->req, asker->req->token->entity_id, name, &value);
+    int rc = holder_value(asker->req, holder_subject(asker->req->token), name, &value);
     const char *text = rc == OK ? json_string_value(value) : NULL;
     if (text != NULL && text[0] != '\0' && strpbrk(text, asker->unwanted) == NULL)
         *ret_text = text;
@@ -330,7 +355,7 @@ static int any_value_of_asker(void *arg, const char *name, const char **ret_text
 {
     struct request *req = arg;
     const json_t *value;
-    int rc = holder_value(req, req->token->entity_id, name, &value);
+    int rc = holder_value(req, holder_subject(req->token), name, &value);
     *ret_text = rc == OK ? json_string_value(value) : NULL;
     return rc;
 }

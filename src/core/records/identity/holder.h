@@ -2,7 +2,7 @@
 /*
  * holder.h — whom a token belongs to: an entity, which is one and the same whichever method it logs in by.
  *
- * A token bears its entity's id and no more. What the entity and its groups may do is looked up with each request, in
+ * A token bears its entity's id. What the entity and its groups may do is looked up with each request, in
  * records that are kept parsed: so it ends at once when it is taken away, and a token without an entity pays nothing.
  */
 #ifndef COFFER_CORE_IDENTITY_HOLDER_H
@@ -12,6 +12,7 @@
 
 #include "base/err.h"
 #include "core/engine/identity.h"
+#include "core/records/types/token.h"
 
 struct request;
 struct mount;
@@ -37,6 +38,8 @@ int holder_rights(struct request *req, const char *entity_id, json_t **ret_polic
 
 /* Like holder_policies(), for a record that need not be stored. */
 int holder_record_policies(struct request *req, const json_t *entity, json_t **ret_policies) MUST_CHECK;
+/* The same for a member of this group alone. */
+int holder_group_policies(struct request *req, const char *group_id, json_t **ret_policies) MUST_CHECK;
 
 /*
  * The groups that an entity is in: id → record. ret_direct: those that it is a member of; ret_inherited: those above
@@ -46,10 +49,19 @@ int holder_groups(struct request *req, const json_t *entity, json_t **ret_direct
 /* All of them in one object, which is the request's. */
 int holder_all_groups(struct request *req, const json_t *entity, json_t **ret_groups) MUST_CHECK;
 
+/* Whose values fill a template: an entity's, with the alias metadata of one of its logins, if that is known. */
+struct template_subject {
+    const char *entity_id;
+    struct login_alias login;
+};
+
+struct template_subject holder_subject(const struct token *token);
+
 /*
  * What a template stands for, "identity.entity.metadata.team" for one: a string, and for what has several an object or
  * an array; NULL when the entity has no such thing. The request's.
  */
-int holder_value(struct request *req, const char *entity_id, const char *name, const json_t **ret_value) MUST_CHECK;
+int holder_value(struct request *req, struct template_subject subject, const char *name,
+                 const json_t **ret_value) MUST_CHECK;
 
 #endif

@@ -26,14 +26,12 @@ int member_leave(struct request *req, const char *group_id, json_t *entity)
 
 /* ---- What a method says ---- */
 
-/* The ids of the groups with these aliases at the mount: the keys of `groups`. */
-static int find_groups(struct request *req, const struct mount *mount, const json_t *names, json_t *groups)
+int member_find_groups(struct request *req, const struct mount *mount, const json_t *names, json_t *groups)
 {
     const json_t *name, *alias;
     const char *id;
     size_t i;
-    json_array_foreach(names, i, name)
-    {
+    json_array_foreach(names, i, name) {
         int rc = registry_find(req, GROUP_ALIAS, mount->accessor, json_string_value(name), &id);
         if (rc == OK)
             rc = registry_get_shared(req, GROUP_ALIAS, id, &alias);
@@ -54,8 +52,7 @@ static int is_known_at(struct request *req, const char *accessor, const json_t *
     *ret_is = false;
     if (mount == NULL || mount->is_disabled)
         return OK;
-    json_array_foreach(json_list_at(entity, "aliases"), i, id)
-    {
+    json_array_foreach(json_list_at(entity, "aliases"), i, id) {
         int rc = registry_get_shared(req, ENTITY_ALIAS, json_string_value(id), &alias);
         if (rc != OK)
             return rc;
@@ -85,8 +82,7 @@ static int leave_others(struct request *req, const struct mount *mount, json_t *
     size_t i;
     bool stays;
     request_own(req, before);
-    json_array_foreach(before, i, id)
-    {
+    json_array_foreach(before, i, id) {
         if (json_object_get(groups, json_string_value(id)) != NULL)
             continue;
         int rc = is_told_elsewhere(req, mount, entity, json_string_value(id), &stays);
@@ -105,7 +101,7 @@ static int replace_memberships(struct request *req, const struct mount *mount, c
     const json_t *found;
     const char *id;
     request_own(req, groups);
-    int rc = find_groups(req, mount, names, groups);
+    int rc = member_find_groups(req, mount, names, groups);
     if (rc == OK)
         rc = holder_find(req, entity_id, &found);
     if (rc == OK && json_object_size(groups) + json_array_size(json_list_at(found, "groups")) == 0)
@@ -116,8 +112,7 @@ static int replace_memberships(struct request *req, const struct mount *mount, c
         rc = leave_others(req, mount, entity, groups);
     if (rc != OK)
         return rc;
-    json_object_foreach(groups, id, unused)
-    {
+    json_object_foreach(groups, id, unused) {
         if (!json_list_has(json_list_at(entity, "groups"), id))
             rc = member_join(req, id, entity);
         if (rc != OK)

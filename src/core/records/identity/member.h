@@ -18,6 +18,9 @@ struct request;
 int member_join(struct request *req, const char *group_id, json_t *entity) MUST_CHECK;
 int member_leave(struct request *req, const char *group_id, json_t *entity) MUST_CHECK;
 
+/* Adds the IDs of the groups that have these aliases at the mount to `groups`, as keys. */
+int member_find_groups(struct request *req, const struct mount *mount, const json_t *names, json_t *groups) MUST_CHECK;
+
 /*
  * Applies the groups that the auth method of req->mount has looked up for an entity; an unknown result is refused and
  * changes nothing. The entity joins the external groups whose alias at that mount is among the names, and leaves that

@@ -6,6 +6,7 @@
 #include "base/secret.h"
 #include "core/context/core_private.h"
 #include "core/records/identity/holder.h"
+#include "core/records/identity/login_alias.h"
 #include "core/records/identity/origin.h"
 #include "core/records/mfa/mfa.h"
 #include "core/records/mount/mount.h"
@@ -23,8 +24,7 @@ static int read_header(struct request *req, const json_t *values, json_t *factor
 {
     const json_t *value;
     size_t i;
-    json_array_foreach(values, i, value)
-    {
+    json_array_foreach(values, i, value) {
         const char *text = json_string_value(value), *colon = strchr(text, ':');
         if (text[0] == '\0')
             continue;
@@ -63,11 +63,9 @@ static int constraints(struct request *req, const json_t *due, json_t **ret_cons
     if (rc != OK)
         return rc;
     *ret_constraints = json_object();
-    json_array_foreach(due, i, enforcement)
-    {
+    json_array_foreach(due, i, enforcement) {
         json_t *any = json_array();
-        json_array_foreach(json_list_at(enforcement, "mfa_method_ids"), j, id)
-        {
+        json_array_foreach(json_list_at(enforcement, "mfa_method_ids"), j, id) {
             const json_t *method = json_object_get(methods, json_string_value(id));
             json_array_append_new(any, json_pack("{s:s, s:O, s:b, s:s}", "type", json_str(method, "type", "totp"), "id",
                                                  id, "uses_passcode", true, "name", json_str(method, "name", "")));
@@ -82,13 +80,15 @@ static int constraints(struct request *req, const json_t *due, json_t **ret_cons
 
 static json_t *write_order(const struct token_order *order)
 {
-    return json_pack("{s:s, s:s, s:s, s:O, s:O*, s:O*, s:O*, s:s, s:I, s:I, s:I, s:I, s:I, s:b, s:b}", "path",
-                     order->path, "display_name", order->display_name, "entity", order->entity_id, "policies",
-                     order->policies, "meta", order->meta, "internal", order->internal, "bound_cidrs",
-                     order->bound_cidrs, "mount", order->mount->uuid, "ttl", (json_int_t)order->ttl_s, "max_ttl",
-                     (json_int_t)order->max_ttl_s, "period", (json_int_t)order->period_s, "explicit_max_ttl",
-                     (json_int_t)order->explicit_max_ttl_s, "num_uses", (json_int_t)order->num_uses, "is_batch",
-                     order->is_batch, "not_renewable", order->not_renewable);
+    json_t *record = json_pack(
+        "{s:s, s:s, s:s, s:O, s:O*, s:O*, s:O*, s:s, s:I, s:I, s:I, s:I, s:I, s:b, s:b}", "path", order->path,
+        "display_name", order->display_name, "entity", order->entity_id, "policies", order->policies, "meta",
+        order->meta, "internal", order->internal, "bound_cidrs", order->bound_cidrs, "mount", order->mount->uuid, "ttl",
+        (json_int_t)order->ttl_s, "max_ttl", (json_int_t)order->max_ttl_s, "period", (json_int_t)order->period_s,
+        "explicit_max_ttl", (json_int_t)order->explicit_max_ttl_s, "num_uses", (json_int_t)order->num_uses, "is_batch",
+        order->is_batch, "not_renewable", order->not_renewable);
+    login_alias_write(order->login, record);
+    return record;
 }
 
 static struct token_order read_order(const struct request *req, const json_t *record)
@@ -97,6 +97,7 @@ static struct token_order read_order(const struct request *req, const json_t *re
         .path = json_str(record, "path", ""),
         .display_name = json_str(record, "display_name", ""),
         .entity_id = json_str(record, "entity", ""),
+        .login = login_alias_read(record),
         .policies = json_object_get(record, "policies"),
         .meta = json_object_get(record, "meta"),
         .internal = json_object_get(record, "internal"),

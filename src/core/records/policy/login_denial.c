@@ -5,108 +5,34 @@
 
 #include "base/json.h"
 #include "core/engine/request.h"
+#include "core/engine/token_params.h"
 #include "core/records/identity/holder.h"
+#include "core/records/identity/member.h"
 #include "core/records/identity/registry.h"
 #include "core/records/mount/mount.h"
-#include "core/records/policy/policy_sample.h"
+#include "core/records/policy/policy_restricts.h"
+#include "core/records/policy/principal.h"
+#include "storage/txn/names.h"
 
-/* A rule without capabilities denies too, because it wins over wider rules. */
-static bool rule_denies(const struct acl_rule *rule)
+/* All JSON values are owned by the request. */
+struct review {
+    const struct group_lookup *lookup;
+    const json_t *entity; /* NULL before the first login */
+    json_t *own;          /* the policies that the token gets from the auth method */
+    json_t *found;        /* the IDs of the groups in the lookup, as keys */
+    json_t *kept;         /* the policies that the entity has after the login */
+    json_t *missing;      /* a policy that the user may lack because of the gap → the name of its group */
+    struct acl **others;  /* one for each policy that the user's tokens may have besides those */
+    size_t n_others;
+};
+
+static json_t *owned(struct request *req, json_t *value)
 {
-    return rule->capabilities == 0 || (rule->capabilities & CAP_DENY) != 0 || rule->limits.factors != NULL;
+    request_own(req, value);
+    return value;
 }
 
-/* The length of a rule's text before its first wildcard or template. */
-static size_t fixed_length(const char *path)
-{
-    return strcspn(path, "+*{");
-}
-
-/* Whether two rules may match the same path. May be true for rules that differ only after a wildcard. */
-static bool may_overlap(const char *a, const char *b)
-{
-    if (fixed_length(a) > fixed_length(b))
-        return may_overlap(b, a);
-    size_t n = fixed_length(a);
-    return strncmp(a, b, n) == 0 && (a[n] != '\0' || fixed_length(b) == n || strcmp(b + n, "/") == 0);
-}
-
-/* A token role can give a child token any policy, so a grant of one counts as a grant of every path. */
-static bool may_grant(struct request *req, const struct acl *other, const char *path)
-{
-    const char *token_roles = request_whole_path(req, "auth/token/create/*");
-    for (size_t i = 0; i < other->n_rules; i++) {
-        const char *granted = sample_of_rule(&req->arena, &other->rules[i].pattern);
-        if ((other->rules[i].capabilities & CAP_DENY) == 0 &&
-            (may_overlap(granted, path) || may_overlap(granted, token_roles)))
-            return true;
-    }
-    return false;
-}
-
-static bool limits_requests(const struct rule_limits *limits)
-{
-    size_t n_parameters =
-        json_object_size(limits->allowed) + json_object_size(limits->denied) + json_array_size(limits->required);
-    return n_parameters > 0 || limits->min_wrap_s != 0 || limits->max_wrap_s != 0;
-}
-
-/* Whether the rule takes something away from what another policy grants: only the most specific rule applies. */
-static bool rule_narrows(struct request *req, const struct acl_rule *rule, const struct acl *other)
-{
-    const char *path = sample_of_rule(&req->arena, &rule->pattern);
-    const struct acl_rule *grant = matcher_find(&other->matcher, path, false);
-    if (grant == NULL || (grant->capabilities & CAP_DENY) != 0)
-        return false;
-    if (strcmp(sample_of_rule(&req->arena, &grant->pattern), path) == 0) /* the two are merged */
-        return limits_requests(&rule->limits);
-    return matcher_better(grant, rule) == rule &&
-           ((grant->capabilities & ~rule->capabilities) != 0 || limits_requests(&rule->limits));
-}
-
-/* Templates stay as literal text. */
-static int literal_acl_of(struct request *req, const char *name, struct acl **ret_acl)
-{
-    struct acl *acl;
-    int rc = policy_acl_of(req, name, &acl);
-    if (rc != OK)
-        return rc;
-    *ret_acl = acl_filled_literally(&req->arena, acl);
-    acl_unref(acl);
-    return OK;
-}
-
-static int acl_restricts(struct request *req, const struct acl *acl, const char *other_name, bool *ret_restricts)
-{
-    struct acl *other;
-    int rc = literal_acl_of(req, other_name, &other);
-    if (rc != OK)
-        return rc;
-    for (size_t i = 0; !*ret_restricts && i < acl->n_rules; i++) {
-        const struct acl_rule *rule = &acl->rules[i];
-        *ret_restricts = rule_denies(rule) ? may_grant(req, other, sample_of_rule(&req->arena, &rule->pattern))
-                                           : rule_narrows(req, rule, other);
-    }
-    acl_unref(other);
-    return OK;
-}
-
-/* With an alias at another mount, the user's tokens may have policies that are not known here. Any denial counts then.
- */
-static int policy_restricts(struct request *req, const json_t *entity, const char *name, const json_t *others,
-                            bool *ret_restricts)
-{
-    struct acl *acl;
-    int rc = literal_acl_of(req, name, &acl);
-    if (rc != OK)
-        return rc;
-    for (size_t i = 0; json_array_size(json_list_at(entity, "aliases")) > 1 && i < acl->n_rules; i++)
-        *ret_restricts |= rule_denies(&acl->rules[i]);
-    for (size_t i = 0; rc == OK && !*ret_restricts && i < json_array_size(others); i++)
-        rc = acl_restricts(req, acl, json_string_value(json_array_get(others, i)), ret_restricts);
-    acl_unref(acl);
-    return rc;
-}
+/* ---- What the user keeps ---- */
 
 static int find_entity(struct request *req, const char *alias, const json_t **ret_entity)
 {
@@ -115,7 +41,9 @@ static int find_entity(struct request *req, const char *alias, const json_t **re
     int rc = registry_find(req, ENTITY_ALIAS, req->mount->accessor, alias, &id);
     if (rc == OK)
         rc = registry_get_shared(req, ENTITY_ALIAS, id, &record);
-    return rc == OK ? holder_find(req, json_str(record, "of", ""), ret_entity) : rc;
+    if (rc == OK)
+        rc = holder_find(req, json_str(record, "of", ""), ret_entity);
+    return rc == ERR_NOTFOUND ? OK : rc;
 }
 
 static int is_group_of_mount(struct request *req, const char *group_id, bool *ret_is)
@@ -128,55 +56,206 @@ static int is_group_of_mount(struct request *req, const char *group_id, bool *re
     return rc == ERR_NOTFOUND ? OK : rc;
 }
 
-/* The policies that the entity would have without the external groups of req->mount. */
-static int find_remaining_policies(struct request *req, const json_t *entity, json_t **ret_policies)
+static int keep_group(struct request *req, struct review *review, const char *id)
 {
-    json_t *remaining = json_copy((json_t *)entity), *groups = json_array(), *id;
+    json_t *policies;
+    int rc = holder_group_policies(req, id, &policies);
+    json_array_extend(review->kept, policies);
+    return rc;
+}
+
+/* Appends the IDs of the groups that the entity would leave to `left`. */
+static int find_kept(struct request *req, struct review *review, json_t *left)
+{
+    const char *id;
+    json_t *item;
     size_t i;
-    request_own(req, remaining);
-    json_object_set_new(remaining, "groups", groups);
-    json_array_foreach(json_list_at(entity, "groups"), i, id) {
-        bool is_left;
-        int rc = is_group_of_mount(req, json_string_value(id), &is_left);
-        if (rc != OK)
-            return rc;
-        if (!is_left)
-            json_array_append_new(groups, json_copy(id));
+    int rc = member_find_groups(req, req->mount, review->lookup->names, review->found);
+    json_array_extend(review->kept, json_list_at(review->entity, "policies"));
+    json_object_foreach(review->found, id, item)
+        rc = rc == OK ? keep_group(req, review, id) : rc;
+    json_array_foreach(json_list_at(review->entity, "groups"), i, item) {
+        bool is_of_mount = false;
+        if (rc == OK && (rc = is_group_of_mount(req, json_string_value(item), &is_of_mount)) == OK && !is_of_mount)
+            rc = keep_group(req, review, json_string_value(item));
+        if (is_of_mount)
+            json_array_append(left, item);
     }
-    return holder_record_policies(req, remaining, ret_policies);
+    return rc;
 }
 
-/* The policies that the user's tokens may have besides those of the groups. */
-static int find_other_policies(struct request *req, const json_t *remaining, login_policy_lister *list_policies,
-                               json_t **ret_policies)
+/* ---- What the user may lack ---- */
+
+static void note_missing(struct review *review, const char *group, const json_t *policies)
 {
-    *ret_policies = json_pack("[s]", "default");
-    request_own(req, *ret_policies);
-    json_array_extend(*ret_policies, (json_t *)remaining);
-    return list_policies(req, *ret_policies);
+    for (size_t i = 0; i < json_array_size(policies); i++) {
+        const char *policy = json_string_value(json_array_get(policies, i));
+        if (!json_list_has(review->kept, policy) && json_object_get(review->missing, policy) == NULL)
+            json_object_set_new(review->missing, policy, json_string(group));
+    }
 }
 
-int login_find_group_denial(struct request *req, const char *alias, login_policy_lister *list_policies,
-                            const char **ret_policy)
+static int note_missing_group(struct request *req, struct review *review, const char *id)
 {
-    const json_t *entity;
-    json_t *current = NULL, *remaining = NULL, *others = NULL;
-    bool restricts = false;
-    *ret_policy = NULL;
+    const json_t *group;
+    json_t *policies;
+    int rc = registry_get_shared(req, GROUP, id, &group);
+    if (rc == OK && (rc = holder_group_policies(req, id, &policies)) == OK)
+        note_missing(review, json_str(group, "name", ""), policies);
+    return rc;
+}
+
+static int note_external_groups(struct request *req, struct review *review)
+{
+    struct names *ids = names_new(NULL, 0);
+    int rc = registry_ids(req, GROUP_ALIAS, ids);
+    for (size_t i = 0; rc == OK && i < names_count(ids); i++) {
+        const json_t *alias;
+        rc = registry_get_shared(req, GROUP_ALIAS, names_at(ids, i), &alias);
+        if (rc == OK && json_str_is(alias, "accessor", req->mount->accessor))
+            rc = note_missing_group(req, review, json_str(alias, "of", ""));
+    }
+    names_free(ids);
+    return rc;
+}
+
+/* Sets, for each record of the source at or below `dir`: its name → its policies. */
+static int read_source(struct request *req, const struct policy_source *source, const char *dir, json_t *policies)
+{
+    json_t *names = NULL, *record;
+    int rc = mount_list(req, arena_join(&req->arena, source->storage, dir, NULL), &names);
+    for (size_t i = 0; rc == OK && i < json_array_size(names); i++) {
+        const char *name = arena_join(&req->arena, dir, json_string_value(json_array_get(names, i)), NULL);
+        if (name[strlen(name) - 1] == '/')
+            rc = read_source(req, source, name, policies);
+        else if ((rc = mount_get(req, arena_join(&req->arena, source->storage, name, NULL), &record)) == OK)
+            json_object_set(policies, name, principal_source_policies(req, source, owned(req, record)));
+    }
+    json_decref(names);
+    return rc;
+}
+
+/* The groups that the auth method itself maps to policies. These go into the token, and not to the entity. */
+static int note_mapped_groups(struct request *req, struct review *review)
+{
+    json_t *groups = owned(req, json_object()), *policies;
+    const char *name;
+    int rc = OK;
+    for (const struct policy_source *at = req->mount->engine->policy_sources; rc == OK && at->storage != NULL; at++)
+        rc = at->is_group ? read_source(req, at, "", groups) : OK;
+    json_array_extend(review->kept, review->own);
+    json_object_foreach(groups, name, policies)
+        note_missing(review, name, policies);
+    return rc;
+}
+
+static int find_missing(struct request *req, struct review *review)
+{
+    json_t *left = owned(req, json_array());
+    int rc = find_kept(req, review, left);
+    for (size_t i = 0; rc == OK && i < json_array_size(left); i++)
+        rc = note_missing_group(req, review, json_string_value(json_array_get(left, i)));
+    if (rc != OK || review->lookup->result == GROUPS_WAIVED)
+        return rc;
+    rc = note_external_groups(req, review);
+    return rc == OK ? note_mapped_groups(req, review) : rc;
+}
+
+/* ---- Whether that restricts ---- */
+
+/* The user's earlier tokens may be from any role of the mount. */
+static int add_role_policies(struct request *req, json_t *names)
+{
+    json_t *roles = owned(req, json_object()), *policies;
+    const char *role;
+    int rc = OK;
+    for (const struct policy_source *at = req->mount->engine->policy_sources; rc == OK && at->storage != NULL; at++)
+        rc = at->role_metadata != NULL ? read_source(req, at, "", roles) : OK;
+    json_object_foreach(roles, role, policies)
+        json_array_extend(names, policies);
+    return rc;
+}
+
+static int load_others(struct request *req, struct review *review)
+{
+    json_t *all = owned(req, json_copy(review->own));
+    json_array_extend(all, review->kept);
+    int rc = add_role_policies(req, all);
+    const json_t *names = owned(req, json_list_sorted(all));
+    review->others = arena_alloc(&req->arena, (json_array_size(names) + 1) * sizeof(struct acl *));
+    for (size_t i = 0; rc == OK && i < json_array_size(names); i++)
+        if ((rc = policy_literal_acl(req, json_string_value(json_array_get(names, i)), &review->others[i])) == OK)
+            review->n_others++;
+    return rc;
+}
+
+/*
+ * Any denial counts unless all policies of the user's tokens are known here. They are not if the entity has an alias at
+ * another mount, or if the user may be in groups that no login has reported.
+ */
+static bool restricts(struct request *req, const struct review *review, const struct acl *acl)
+{
+    bool knows_others =
+        review->lookup->result == GROUPS_WAIVED && json_array_size(json_list_at(review->entity, "aliases")) <= 1;
+    bool does = !knows_others && acl_denies(acl);
+    for (size_t i = 0; !does && i < review->n_others; i++)
+        does = acl_restricts(req, acl, review->others[i]);
+    return does;
+}
+
+static int check_policy(struct request *req, const struct review *review, const char *policy, const char *group)
+{
+    const char *gap = review->lookup->gap != NULL ? review->lookup->gap : "the role has no groups_claim";
+    struct acl *acl;
+    int rc = policy_literal_acl(req, policy, &acl);
+    if (rc != OK)
+        return rc;
+    if (restricts(req, review, acl))
+        rc = groups_unknown(
+            req, arena_printf(
+                     &req->arena,
+                     "%s, and without the group \"%.128s\" a member would lose the restrictions of policy \"%.128s\"",
+                     gap, group, policy));
+    acl_unref(acl);
+    return rc == OK ? request_in_time(req) : rc;
+}
+
+static int check_policies(struct request *req, struct review *review)
+{
+    const char *policy;
+    const json_t *group;
+    int rc = load_others(req, review);
+    json_object_foreach(review->missing, policy, group)
+        rc = rc == OK ? check_policy(req, review, policy, json_string_value(group)) : rc;
+    while (review->n_others > 0)
+        acl_unref(review->others[--review->n_others]);
+    return rc;
+}
+
+static int review_groups(struct request *req, const json_t *entity, const json_t *policies,
+                         const struct group_lookup *lookup)
+{
+    struct review review = {.lookup = lookup,
+                            .entity = entity,
+                            .own = owned(req, policies != NULL ? token_policies_clean(policies) : json_array()),
+                            .found = owned(req, json_object()),
+                            .kept = owned(req, json_array()),
+                            .missing = owned(req, json_object())};
+    json_array_append_new(review.own, json_string("default"));
+    int rc = find_missing(req, &review);
+    return rc == OK && json_object_size(review.missing) > 0 ? check_policies(req, &review) : rc;
+}
+
+int groups_check_missing(struct request *req, const char *alias, const json_t *policies, struct group_lookup *lookup)
+{
+    const json_t *entity = NULL;
+    if (lookup->result != GROUPS_INCOMPLETE && lookup->result != GROUPS_WAIVED)
+        return OK;
     int rc = find_entity(req, alias, &entity);
-    if (rc != OK || json_flag(entity, "disabled", false)) /* the core refuses the login of a disabled entity */
-        return rc == ERR_NOTFOUND ? OK : rc;
-    rc = holder_record_policies(req, entity, &current);
+    bool may_lack = lookup->result == GROUPS_INCOMPLETE || json_array_size(json_list_at(entity, "groups")) > 0;
+    if (rc == OK && may_lack && !json_flag(entity, "disabled", false)) /* the core refuses a disabled entity */
+        rc = review_groups(req, entity, policies, lookup);
     if (rc == OK)
-        rc = find_remaining_policies(req, entity, &remaining);
-    if (rc == OK && json_array_size(remaining) < json_array_size(current))
-        rc = find_other_policies(req, remaining, list_policies, &others);
-    for (size_t i = 0; rc == OK && !restricts && i < json_array_size(current); i++) {
-        const char *name = json_string_value(json_array_get(current, i));
-        if (!json_list_has(remaining, name))
-            rc = policy_restricts(req, entity, name, others, &restricts);
-        if (restricts)
-            *ret_policy = name;
-    }
+        lookup->result = GROUPS_FOUND;
     return rc;
 }

@@ -105,6 +105,7 @@ enum acl_reason {
     ACL_NO_RULE,
     ACL_DENIED,
     ACL_TEMPLATE, /* a rule for the path has a template that cannot be filled */
+    ACL_CONFLICT, /* an ACL and its ceiling have different control groups or list filters */
     ACL_MISSING_CAPABILITY,
     ACL_NEEDS_SUDO,
     ACL_PARAMETER,
@@ -184,7 +185,7 @@ extern const char policy_default_text[];
 /*
  * What a token may do at a whole path (NULL: anywhere, as a second path needs), by its own policies and those of its
  * entity, as the transaction sees them; parsed ones are kept by their records' tags. Names without a policy grant
- * nothing. A new reference. ERR_DENIED, said, when its entity is gone or disabled. Sets token->identity_policies.
+ * nothing. A new reference. ERR_DENIED, said, when its entity is gone or disabled. Sets token->identity_policies and token->has_ceiling.
  */
 int policy_acl(struct request *req, struct token *token, const char *path, struct acl **ret_acl) MUST_CHECK;
 /* The ACL of one policy, with its templates unfilled; empty if there is no such policy. */

@@ -240,6 +240,18 @@ struct acl *acl_filled(const struct acl *acl, const char *const *filled, const b
     return full;
 }
 
+struct acl *acl_under(struct acl *acl, struct acl *ceiling)
+{
+    struct acl *both = must_have(malloc(sizeof *both));
+    const size_t shared = offsetof(struct acl, is_root); /* other threads change `refs` */
+    memcpy((char *)both + shared, (const char *)acl + shared, sizeof *both - shared);
+    atomic_init(&both->refs, 1);
+    merge_least(&both->expires_ns, ceiling->expires_ns);
+    both->original = acl;
+    both->ceiling = acl->ceiling != NULL ? acl_under(acl_ref(acl->ceiling), ceiling) : ceiling;
+    return both;
+}
+
 struct acl *acl_filled_literally(struct arena *arena, const struct acl *acl)
 {
     const char **texts = arena_alloc(arena, (acl->n_templates + 1) * sizeof *texts);
@@ -285,16 +297,23 @@ struct acl *acl_ref(struct acl *acl)
     return acl;
 }
 
-void acl_unref(struct acl *acl)
+static void close_rules(struct acl *acl)
 {
-    if (acl == NULL || atomic_fetch_sub_explicit(&acl->refs, 1, memory_order_acq_rel) != 1)
-        return;
     for (size_t i = 0; i < acl->n_rules + acl->n_shadowed; i++)
         rule_limits_close(&acl->rules[i].limits);
     for (size_t i = 0; i < acl->n_policies; i++)
         policy_unref(acl->policies[i]);
-    acl_unref(acl->ceiling);
     arena_close(&acl->arena);
+}
+
+void acl_unref(struct acl *acl)
+{
+    if (acl == NULL || atomic_fetch_sub_explicit(&acl->refs, 1, memory_order_acq_rel) != 1)
+        return;
+    if (acl->original == NULL)
+        close_rules(acl);
+    acl_unref(acl->original);
+    acl_unref(acl->ceiling);
     free(acl);
 }
 

@@ -203,19 +203,34 @@ static enum acl_reason check_limits(const struct rule_limits *limits, const stru
     return *parameter == NULL ? ACL_ALLOWED : ACL_PARAMETER;
 }
 
-/* What both allow. A request can have only one filter and one list of factors, so two different ones deny it. */
+static bool has_all_factors(const json_t *factors, const json_t *wanted)
+{
+    bool has = true;
+    for (size_t i = 0; has && i < json_array_size(wanted); i++) {
+        has = false;
+        for (size_t k = 0; !has && k < json_array_size(factors); k++)
+            has = json_equal(json_array_get(factors, k), json_array_get(wanted, i));
+    }
+    return has;
+}
+
+/* What both allow. A request can have only one filter and one list of factors, so two that conflict deny it. */
 static struct acl_verdict intersect(struct acl_verdict verdict, struct acl_verdict ceiling)
 {
     verdict.sudo = ceiling.sudo = verdict.sudo && ceiling.sudo;
-    if (verdict.factors != NULL && ceiling.factors != NULL && !json_equal(verdict.factors, ceiling.factors))
-        return (struct acl_verdict){.reason = ACL_TEMPLATE, .rule = ceiling.rule};
-    verdict.factors = ceiling.factors = verdict.factors != NULL ? verdict.factors : ceiling.factors;
+    if (ceiling.factors != NULL && !has_all_factors(ceiling.factors, verdict.factors))
+        return (struct acl_verdict){.reason = ACL_CONFLICT, .rule = ceiling.rule};
+    if (verdict.allowed && ceiling.factors != NULL) {
+        verdict.rule = ceiling.rule;
+        verdict.carry = ceiling.carry;
+    }
+    verdict.factors = ceiling.factors = ceiling.factors != NULL ? ceiling.factors : verdict.factors;
     if (!verdict.allowed || !ceiling.allowed)
         return verdict.allowed ? ceiling : verdict;
     if (verdict.names_filter == NULL)
         verdict.names_filter = ceiling.names_filter;
     else if (ceiling.names_filter != NULL && strcmp(verdict.names_filter, ceiling.names_filter) != 0)
-        return (struct acl_verdict){.reason = ACL_TEMPLATE, .rule = ceiling.rule};
+        return (struct acl_verdict){.reason = ACL_CONFLICT, .rule = ceiling.rule};
     if (ceiling.page_limit > 0 && (verdict.page_limit == 0 || ceiling.page_limit < verdict.page_limit))
         verdict.page_limit = ceiling.page_limit;
     return verdict;

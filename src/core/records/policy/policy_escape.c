@@ -196,35 +196,40 @@ static int check_descendants(struct search *search, const char *path, const stru
     return refuse(search, arena_printf(&search->req->arena, "%s: it could pass on \"%.100s\"", problem, policy));
 }
 
-/* The verdicts of an ACL and of its ceiling. Returns whether both allow the capability, if need be after approval. */
-static bool find_verdicts(const struct search *search, const struct acl *acl, const char *path, unsigned capability,
-                          struct acl_verdict ret[2])
+/* Whether an ACL and all its ceilings allow the capability, if need be after approval. */
+static bool allows(const struct search *search, const struct acl *acl, const char *path, unsigned capability)
 {
-    ret[0] = ret[1] = (struct acl_verdict){ACL_ALLOWED};
-    for (size_t i = 0; acl != NULL && !acl->is_root; acl = acl->ceiling)
-        ret[i++] = acl_rule_on(search->req, acl, path, capability, (capability & LISTING) != 0);
-    return ret[0].reason == ACL_ALLOWED && ret[1].reason == ACL_ALLOWED;
+    for (; acl != NULL && !acl->is_root; acl = acl->ceiling)
+        if (acl_rule_on(search->req, acl, path, capability, (capability & LISTING) != 0).reason != ACL_ALLOWED)
+            return false;
+    return true;
+}
+
+static const json_t *factors_on(const struct search *search, const struct acl *acl, const char *path, unsigned capability)
+{
+    return acl_rule_on(search->req, acl, path, capability, (capability & LISTING) != 0).factors;
 }
 
 /* A token that keeps the control group is checked when it creates another. One that has lost it will not be. */
 static int check_need(struct search *search, const char *path, const struct need *need)
 {
-    struct acl_verdict verdicts[2];
-    if (!find_verdicts(search, search->acls->created, path, need->capability, verdicts))
+    if (!allows(search, search->acls->created, path, need->capability))
         return search->acls->descendants != NULL ? check_descendants(search, path, need) : OK;
-    bool keeps = keeps_factors(search, need, verdicts[0].factors) || keeps_factors(search, need, verdicts[1].factors);
-    return keeps ? OK : refuse(search, "would not need the same approval");
+    for (const struct acl *acl = search->acls->created; acl != NULL; acl = acl->ceiling)
+        if (keeps_factors(search, need, factors_on(search, acl, path, need->capability)))
+            return OK;
+    return refuse(search, "would not need the same approval");
 }
 
 static int check_capability(struct search *search, const char *path, unsigned capability)
 {
-    struct acl_verdict verdicts[2];
     int rc = OK;
-    if (!find_verdicts(search, search->acls->creator, path, capability, verdicts))
+    if (!allows(search, search->acls->creator, path, capability))
         return OK;
-    for (size_t i = 0; rc == OK && i < 2; i++) {
+    for (const struct acl *acl = search->acls->creator; rc == OK && acl != NULL; acl = acl->ceiling) {
+        const json_t *factors = factors_on(search, acl, path, capability);
         struct need need = {.capability = capability};
-        rc = verdicts[i].factors != NULL ? find_need(search, verdicts[i].factors, &need) : OK;
+        rc = factors != NULL ? find_need(search, factors, &need) : OK;
         if (rc == OK && json_array_size(need.factors) > 0)
             rc = check_need(search, path, &need);
         json_decref(need.factors);

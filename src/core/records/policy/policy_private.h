@@ -113,7 +113,7 @@ void acl_keep(const struct buf *key, struct acl *acl);
 void rights_cache_clear(void);
 /* The two steps of policy_acl(), in the token's namespace, without caching anything that is about one entity. */
 int rights_unfilled(struct request *req, struct token *token, struct acl **ret_acl) MUST_CHECK;
-int rights_fill(struct request *req, const char *entity_id, struct acl **acl) MUST_CHECK;
+int rights_fill(struct request *req, const struct token *token, struct acl **acl) MUST_CHECK;
 
 /* ---- policy_match.c ---- */
 
@@ -296,11 +296,14 @@ struct acl {
     size_t n_closures;
     /*
      * The same policies, but with the rules whose values have refused characters; NULL if there are none. A request
-     * must be allowed by both, so such a rule can restrict but never grant.
+     * must be allowed by both, so such a rule can restrict but never grant. acl_under() adds to this chain.
      */
     struct acl *ceiling;
+    struct acl *original; /* of a result of acl_under(): the ACL that owns all members but the ceiling */
 };
 
+/* An ACL that allows only what both allow. Both have their templates filled. Takes over their references. */
+struct acl *acl_under(struct acl *acl, struct acl *ceiling);
 /* A new ACL in which each template stands for its own text. The arena is for temporary use. */
 struct acl *acl_filled_literally(struct arena *arena, const struct acl *acl);
 /* The union of the rules that have not expired by now. */

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * policy_rights.c — computes a token's ACL from its own policies, its entity's, and those of the entity's groups.
+ *
+ * A token with an entity_scope gets its grants from its own policies and those in the scope. The ACL that it would have
+ * without the scope is its ceiling, so the entity's other policies restrict it just as they restrict its creator.
  */
 #include <ctype.h>
 #include <stdatomic.h>
@@ -12,6 +15,7 @@
 #include "base/json.h"
 #include "core/engine/router.h"
 #include "core/records/identity/holder.h"
+#include "core/records/identity/login_alias.h"
 #include "core/records/identity/origin.h"
 #include "core/engine/template.h"
 #include "core/records/namespace/namespace.h"
@@ -34,7 +38,8 @@ struct rights {
     atomic_int refs;
     size_t size;
     struct basis *basis;
-    json_t *of_entity; /* the policy names of the entity and its groups; or NULL */
+    json_t *of_entity; /* the token's identity_policies; or NULL */
+    bool has_ceiling;
     struct buf acl_key;
 };
 
@@ -79,7 +84,7 @@ void rights_cache_clear(void)
  * Stops recording which records the transaction reads (basis_end()), and caches the rights if possible. Returns rc, the
  * result of computing them.
  */
-static int cache_rights(struct request *req, int rc, const struct buf *who, json_t *of_entity,
+static int cache_rights(struct request *req, int rc, const struct buf *who, const struct token *token,
                         const struct buf *acl_key)
 {
     struct basis *basis = basis_end(req->txn);
@@ -92,10 +97,11 @@ static int cache_rights(struct request *req, int rc, const struct buf *who, json
     struct rights *rights = must_have(calloc(1, sizeof *rights));
     atomic_init(&rights->refs, 1);
     rights->basis = basis;
-    rights->of_entity = json_incref(of_entity);
+    rights->of_entity = json_incref(token->identity_policies);
+    rights->has_ceiling = token->has_ceiling;
     buf_put(&rights->acl_key, acl_key->data, acl_key->len);
     rights->size = sizeof *rights + basis_size(basis) + acl_key->len;
-    json_array_foreach(of_entity, i, name)
+    json_array_foreach(rights->of_entity, i, name)
         rights->size += NAME_SIZE + json_string_length(name);
     cache_put(&cache, who, rights);
     unref_rights(rights);
@@ -105,7 +111,8 @@ static int cache_rights(struct request *req, int rc, const struct buf *who, json
 /* ---- Finding a token's ACL ---- */
 
 /*
- * Builds the cache key: the namespace in which the policies are looked up, the entity, the origin and the policy names.
+ * Builds the cache key: the namespace in which the policies are looked up, the entity, the origin, the scope and the
+ * policy names.
  */
 static void put_who(const struct request *req, const struct token *token, struct buf *who)
 {
@@ -114,6 +121,9 @@ static void put_who(const struct request *req, const struct token *token, struct
     buf_put_block(who, req->namespace->id, strlen(req->namespace->id));
     buf_put_block(who, token->entity_id, strlen(token->entity_id));
     origin_put_key(token->record, who);
+    buf_put_u32(who, token->entity_scope != NULL ? (uint32_t)json_array_size(token->entity_scope) : UINT32_MAX);
+    json_array_foreach(token->entity_scope, i, name)
+        buf_put_block(who, json_string_value(name), json_string_length(name));
     json_array_foreach(token->policies, i, name)
         buf_put_block(who, json_string_value(name), json_string_length(name));
 }
@@ -133,6 +143,7 @@ static struct acl *cached_acl(struct request *req, struct token *token, const st
         buf_put(acl_key, rights->acl_key.data, rights->acl_key.len);
         token->identity_policies = json_incref(rights->of_entity);
         request_own(req, token->identity_policies);
+        token->has_ceiling = rights->has_ceiling;
     }
     unref_rights(rights);
     return acl;
@@ -140,7 +151,10 @@ static struct acl *cached_acl(struct request *req, struct token *token, const st
 
 static int make_acl(struct request *req, struct token *token, struct buf *acl_key, struct acl **ret_acl)
 {
-    int rc = holder_rights(req, token->entity_id, &token->identity_policies);
+    json_t *of_entity;
+    int rc = holder_rights(req, token->entity_id, &of_entity);
+    token->identity_policies = token_scoped_policies(req, token->entity_scope, of_entity);
+    token->has_ceiling = json_array_size(token->identity_policies) < json_array_size(of_entity);
     if (rc == OK)
         rc = origin_check(req, token->record);
     if (rc != OK)
@@ -157,7 +171,7 @@ static int make_and_cache(struct request *req, struct token *token, const struct
 {
     basis_begin(req->txn);
     int rc = make_acl(req, token, acl_key, ret_acl);
-    return cache_rights(req, rc, who, token->identity_policies, acl_key);
+    return cache_rights(req, rc, who, token, acl_key);
 }
 
 /* Sets acl_key to the ACL's cache key, or leaves it empty if the ACL is not cached. */
@@ -177,7 +191,7 @@ static int find_acl(struct request *req, struct token *token, struct buf *acl_ke
 
 struct holder {
     struct request *req;
-    const char *entity_id;
+    struct template_subject subject;
     const char *refused; /* the characters that the current template refuses */
     bool is_refused;     /* one of its values contained such a character */
 };
@@ -186,7 +200,7 @@ static int value_of_holder(void *arg, const char *name, const char **ret_value)
 {
     struct holder *holder = arg;
     const json_t *value;
-    int rc = holder_value(holder->req, holder->entity_id, name, &value);
+    int rc = holder_value(holder->req, holder->subject, name, &value);
     if (rc != OK || json_string_length(value) == 0)
         return rc;
     *ret_value = json_string_value(value);
@@ -220,7 +234,7 @@ static const char *as_asked(struct request *req, const char *path)
 }
 
 /* Replaces *acl with a version whose templates are filled in. The result is cached by the filled paths. */
-static int fill_acl(struct request *req, const char *entity_id, struct buf *key, struct acl **acl)
+static int fill_acl(struct request *req, struct template_subject subject, struct buf *key, struct acl **acl)
 {
     size_t n;
     const struct acl_template *templates = acl_templates(*acl, &n);
@@ -230,7 +244,7 @@ static int fill_acl(struct request *req, const char *entity_id, struct buf *key,
     if (is_cached)
         buf_put_u32(key, UINT32_MAX); /* ends the policy names: no name has this length */
     for (size_t i = 0; i < n; i++) {
-        struct holder holder = {.req = req, .entity_id = entity_id, .refused = templates[i].refused};
+        struct holder holder = {.req = req, .subject = subject, .refused = templates[i].refused};
         int rc = template_fill(&req->arena, templates[i].text, value_of_holder, &holder, &filled[i]);
         if (rc != OK)
             return rc;
@@ -252,20 +266,23 @@ static int fill_acl(struct request *req, const char *entity_id, struct buf *key,
 }
 
 /* Builds a cache key from all inputs of fill_acl(), apart from stored records. */
-static void put_filling(const struct request *req, const char *entity_id, const struct buf *acl_key, struct buf *who)
+static void put_filling(const struct request *req, struct template_subject subject, const struct buf *acl_key,
+                        struct buf *who)
 {
     buf_put_u32(who, UINT32_MAX); /* distinguishes it from the keys of put_who() */
     buf_put_block(who, req->namespace->path, strlen(req->namespace->path));
-    buf_put_block(who, entity_id, strlen(entity_id));
+    buf_put_block(who, subject.entity_id, strlen(subject.entity_id));
+    login_alias_put_key(subject.login, who);
     buf_put_u64(who, req->folds_behind);
     buf_put(who, acl_key->data, acl_key->len);
 }
 
 /* A cached fill_acl(). Finding a template's value may require reading all groups of the entity. */
-static int find_filled_acl(struct request *req, const char *entity_id, struct buf *key, struct acl **acl)
+static int find_filled_acl(struct request *req, const struct token *token, struct buf *key, struct acl **acl)
 {
     struct buf who = BUF_INIT;
-    put_filling(req, entity_id, key, &who);
+    const struct template_subject subject = holder_subject(token);
+    put_filling(req, subject, key, &who);
     struct rights *rights = key->len > 0 ? cache_get(&cache, &who) : NULL;
     struct acl *full = valid_acl(req, rights);
     int rc = OK;
@@ -274,7 +291,7 @@ static int find_filled_acl(struct request *req, const char *entity_id, struct bu
         *acl = full;
     } else {
         basis_begin(req->txn);
-        rc = cache_rights(req, fill_acl(req, entity_id, key, acl), &who, NULL, key);
+        rc = cache_rights(req, fill_acl(req, subject, key, acl), &who, token, key);
     }
     unref_rights(rights);
     buf_close(&who);
@@ -289,10 +306,10 @@ int rights_unfilled(struct request *req, struct token *token, struct acl **ret_a
     return rc;
 }
 
-int rights_fill(struct request *req, const char *entity_id, struct acl **acl)
+int rights_fill(struct request *req, const struct token *token, struct acl **acl)
 {
     struct buf no_key = BUF_INIT;
-    return fill_acl(req, entity_id, &no_key, acl);
+    return fill_acl(req, holder_subject(token), &no_key, acl);
 }
 
 /* Builds the ACL while the request is in the token's own namespace. */
@@ -302,7 +319,7 @@ static int acl_at_home(struct request *req, struct token *token, const char *pat
     struct acl *acl;
     int rc = find_acl(req, token, &key, &acl);
     if (rc == OK && token->entity_id[0] != '\0' && acl_wants_values(acl, path)) {
-        rc = find_filled_acl(req, token->entity_id, &key, &acl);
+        rc = find_filled_acl(req, token, &key, &acl);
         if (rc != OK)
             acl_unref(acl);
     }
@@ -312,12 +329,27 @@ static int acl_at_home(struct request *req, struct token *token, const char *pat
     return rc;
 }
 
+/* Replaces *acl, or releases it after an error. */
+static int add_ceiling(struct request *req, const struct token *token, const char *path, struct acl **acl)
+{
+    struct token unscoped = *token;
+    struct acl *ceiling;
+    unscoped.entity_scope = NULL;
+    int rc = acl_at_home(req, &unscoped, path, &ceiling);
+    if (rc != OK)
+        acl_unref(*acl);
+    *acl = rc == OK ? acl_under(*acl, ceiling) : NULL;
+    return rc;
+}
+
 int policy_acl(struct request *req, struct token *token, const char *path, struct acl **ret_acl)
 {
     const struct namespace *was = namespace_visit(req, token->namespace);
     int rc = salvage_lock_check(req);
     if (rc == OK)
         rc = acl_at_home(req, token, path, ret_acl);
+    if (rc == OK && token->has_ceiling)
+        rc = add_ceiling(req, token, path, ret_acl);
     namespace_visit(req, was);
     return rc;
 }

@@ -135,11 +135,11 @@ static int visit_directory(const struct walk *walk, const char *dir, record_visi
 
 static int visit_group(struct request *page, const struct walk *walk, const char *id)
 {
-    const json_t *member = owned_by_request(page, json_pack("{s:s, s:[s]}", "id", id, "groups", id)), *group;
+    const json_t *group;
     json_t *policies = NULL;
     int rc = registry_get_shared(page, GROUP, id, &group);
     if (rc == OK)
-        rc = holder_record_policies(page, member, &policies);
+        rc = holder_group_policies(page, id, &policies);
     if (rc != OK)
         return rc;
     json_t *all = (json_t *)token_all_policies(page, owned_by_request(page, json_pack("[s]", "default")), policies);
@@ -170,6 +170,11 @@ static json_t *role_policies(struct request *page, const char *member, const jso
     if (!json_flag(base != NULL ? base : role, "token_no_default_policy", false))
         json_array_append_new(names, json_string("default"));
     return owned_by_request(page, token_policies_clean(names));
+}
+
+json_t *principal_source_policies(struct request *req, const struct policy_source *source, const json_t *record)
+{
+    return role_policies(req, source->member != NULL ? source->member : "token_policies", record, NULL);
 }
 
 /* Sets *entity_id only if the role belongs to a single, existing entity. */

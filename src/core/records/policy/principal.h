@@ -3,6 +3,7 @@
 #ifndef COFFER_CORE_POLICY_PRINCIPAL_H
 #define COFFER_CORE_POLICY_PRINCIPAL_H
 
+#include "core/engine/policy_source.h"
 #include "core/records/token/token.h"
 
 enum principal_kind { PRINCIPAL_GROUP, PRINCIPAL_ENTITY, PRINCIPAL_ROLE, PRINCIPAL_TOKEN, PRINCIPAL_KINDS };
@@ -39,6 +40,8 @@ int principals_visit(struct request *req, const struct namespace *namespace, pri
 int principal_check_alive(struct request *page, const struct principal *principal) MUST_CHECK;
 /* For each of an entity's aliases that records the role of its last login, returns a list of that role's policies. */
 int principal_login_policies(struct request *page, const struct principal *entity, json_t **ret_lists) MUST_CHECK;
+/* The policies that one record of a source gives, without those of its base. Owned by the request. */
+json_t *principal_source_policies(struct request *req, const struct policy_source *source, const json_t *record);
 /* Whether an auth mount's aliases may be shown. An AppRole alias is a credential, and a plugin's alias may be one. */
 bool principal_alias_is_public(const struct mount *mount);
 /* {"type", "name", "id", "entity_id", "logins"}, each only if it applies. A new reference. */

@@ -16,6 +16,7 @@ const char *acl_reason_name(enum acl_reason reason)
         [ACL_NO_RULE] = "no_rule",
         [ACL_DENIED] = "denied",
         [ACL_TEMPLATE] = "template",
+        [ACL_CONFLICT] = "denied",
         [ACL_MISSING_CAPABILITY] = "missing_capability",
         [ACL_NEEDS_SUDO] = "needs_sudo",
         [ACL_PARAMETER] = "parameter",
@@ -65,6 +66,13 @@ json_t *acl_describe_approval(const json_t *factors, const char *capability)
     return text;
 }
 
+/* A ceiling's control group includes that of the ACL below it, or else the path is denied. */
+static const json_t *factors_on(struct request *req, const struct acl *acl, const char *path, unsigned capability)
+{
+    const json_t *above = acl->ceiling != NULL ? factors_on(req, acl->ceiling, path, capability) : NULL;
+    return above != NULL ? above : acl_rule_on(req, acl, path, capability, true).factors;
+}
+
 json_t *acl_approvals(struct request *req, const struct acl *acl, const char *path)
 {
     unsigned held =
@@ -72,7 +80,7 @@ json_t *acl_approvals(struct request *req, const struct acl *acl, const char *pa
     json_t *approvals = NULL;
     for (; held != 0; held &= held - 1) {
         const char *name = capability_name(held);
-        json_t *text = acl_describe_approval(acl_rule_on(req, acl, path, held & -held, true).factors, name);
+        json_t *text = acl_describe_approval(factors_on(req, acl, path, held & -held), name);
         if (text != NULL)
             json_object_set_new(approvals = approvals != NULL ? approvals : json_object(), name, text);
     }
@@ -110,9 +118,9 @@ json_t *acl_deciding_rule(const struct acl_decision *decision)
                      "approval", approval, "carried_over", describe_carry(decision));
 }
 
-bool acl_has_ceiling(const struct acl *acl)
+const struct acl *acl_ceiling(const struct acl *acl)
 {
-    return acl->ceiling != NULL;
+    return acl->ceiling;
 }
 
 bool acl_verdict_is_restricted(const struct acl_verdict *verdict)
@@ -155,6 +163,9 @@ static json_t *decision_message(const struct acl_decision *decision, const json_
         return json_sprintf("the rule for \"%s\" denies all access", rule);
     case ACL_TEMPLATE:
         return json_sprintf("\"%s\" is denied because an identity template in its rule has no usable value", rule);
+    case ACL_CONFLICT:
+        return json_sprintf(
+            "the rule for \"%s\" has another control group or list filter than a second rule that applies", rule);
     case ACL_MISSING_CAPABILITY:
         return json_sprintf("the most specific rule, for \"%s\", does not allow %s", rule,
                             missing_capability(decision));

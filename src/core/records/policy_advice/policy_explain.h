@@ -29,10 +29,10 @@ json_t *acl_explain_to_holder(const struct acl_decision *decision);
 json_t *acl_explain(const struct acl_decision *decision);
 
 /*
- * True if requests must also pass a second set of rules, the "ceiling". An ACL has one if a template's value contains
- * characters that its policy forbids.
+ * A second set of rules that requests must also pass, or NULL. An ACL has one if a template's value contains characters
+ * that its policy forbids, or if its token has only some of its entity's policies.
  */
-bool acl_has_ceiling(const struct acl *acl);
+const struct acl *acl_ceiling(const struct acl *acl);
 /* Whether the deciding rule limits parameters, wrapping or lists. */
 bool acl_verdict_is_restricted(const struct acl_verdict *verdict);
 /* {"rule", "policies"} of a templated rule that would grant the operation to some entity; NULL if there is none. */

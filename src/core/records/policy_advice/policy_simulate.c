@@ -60,26 +60,42 @@ static struct acl *with_drafts(struct request *req, const struct token *token, s
 static int fill_templates(struct request *req, const struct principal *principal, struct acl **acl)
 {
     if (!principal_is_generic(principal))
-        return principal->token.entity_id[0] != '\0' ? rights_fill(req, principal->token.entity_id, acl) : OK;
+        return principal->token.entity_id[0] != '\0' ? rights_fill(req, &principal->token, acl) : OK;
     struct acl *unfilled = *acl;
     *acl = acl_filled_literally(&req->arena, unfilled);
     acl_unref(unfilled);
     return OK;
 }
 
-int policy_simulate(struct request *req, struct principal *principal, struct policy_drafts drafts, const char *path,
-                    struct acl **ret_acl)
+static int simulate_at_home(struct request *req, struct principal *principal, struct policy_drafts drafts,
+                            const char *path, struct acl **ret_acl)
 {
-    const struct namespace *was = namespace_visit(req, principal->token.namespace);
     struct acl *acl = NULL;
     int rc = rights_unfilled(req, &principal->token, &acl);
     if (rc == OK && drafts.n > 0 && !acl->is_root)
         acl = with_drafts(req, &principal->token, drafts, acl);
     if (rc == OK && acl_wants_values(acl, path))
         rc = fill_templates(req, principal, &acl);
-    namespace_visit(req, was);
     if (rc == OK)
         *ret_acl = acl;
+    else
+        acl_unref(acl);
+    return rc;
+}
+
+int policy_simulate(struct request *req, struct principal *principal, struct policy_drafts drafts, const char *path,
+                    struct acl **ret_acl)
+{
+    const struct namespace *was = namespace_visit(req, principal->token.namespace);
+    struct principal unscoped = *principal;
+    struct acl *acl = NULL, *ceiling = NULL;
+    unscoped.token.entity_scope = NULL;
+    int rc = simulate_at_home(req, principal, drafts, path, &acl);
+    if (rc == OK && principal->token.has_ceiling)
+        rc = simulate_at_home(req, &unscoped, drafts, path, &ceiling);
+    namespace_visit(req, was);
+    if (rc == OK)
+        *ret_acl = ceiling != NULL ? acl_under(acl, ceiling) : acl;
     else
         acl_unref(acl);
     return rc;

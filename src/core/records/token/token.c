@@ -74,6 +74,7 @@ static int read_token(struct request *req, const char *hash, json_t *record, str
         .type = json_str(record, "type", "service"),
         .role = json_str(record, "role", ""),
         .entity_id = json_str(record, "entity", ""),
+        .entity_scope = json_list_at(record, "entity_scope"),
         .policies = json_list_at(record, "policies"),
         .meta = json_map_at(record, "meta"),
         .internal = json_map_at(record, "internal"),
@@ -201,6 +202,14 @@ int token_lookup_uncached(struct request *req, const char *hash, struct token **
     return check_alive(req, rc, token, ret_token);
 }
 
+static int open_batch(const struct batch_keys *keys, const char *text, json_t **ret_record)
+{
+    int rc = ERR_NOTFOUND;
+    for (size_t i = 0; rc == ERR_NOTFOUND && i <= json_array_size(keys->bindings); i++)
+        rc = token_batch_open(keys->barrier, keys->oldest_term, batch_keys_binding(keys, i), text, ret_record);
+    return rc;
+}
+
 static int lookup_batch(struct request *req, const char *text, struct token **ret_token)
 {
     char hash[TOKEN_HASH_SIZE];
@@ -211,7 +220,7 @@ static int lookup_batch(struct request *req, const char *text, struct token **re
     size_t len = strlen(text) - (namespace_id[0] != '\0' ? strlen(namespace_id) + 1 : 0);
     int rc = batch_keys_find(req, namespace_id, &keys);
     if (rc == OK)
-        rc = token_batch_open(keys.barrier, keys.oldest_term, arena_strndup(&req->arena, text, len), &record);
+        rc = open_batch(&keys, arena_strndup(&req->arena, text, len), &record);
     if (rc == OK) {
         request_own(req, record);
         rc = strcmp(json_str(record, "namespace", ""), namespace_id) == 0 ? token_hash(req, text, hash) : ERR_NOTFOUND;
@@ -362,6 +371,20 @@ const json_t *token_all_policies(struct request *req, json_t *own, const json_t 
     json_decref(both);
     request_own(req, all);
     return all;
+}
+
+json_t *token_scoped_policies(struct request *req, const json_t *entity_scope, json_t *of_entity)
+{
+    if (entity_scope == NULL)
+        return of_entity;
+    json_t *within = json_array(), *name;
+    size_t i;
+    request_own(req, within);
+    json_array_foreach(of_entity, i, name) {
+        if (json_list_has(entity_scope, json_string_value(name)))
+            json_array_append(within, name);
+    }
+    return json_array_size(within) > 0 ? within : NULL;
 }
 
 json_t *token_change(struct request *req, struct token *token)

@@ -38,9 +38,11 @@ struct token_order {
     const char *path;
     const char *display_name;
     const char *role;
-    const char *entity_id; /* or NULL */
-    json_t *created_by;    /* see core/records/identity/origin.h; or NULL */
-    json_t *policies;      /* final; sorted and deduped here */
+    const char *entity_id;    /* or NULL */
+    json_t *entity_scope;     /* see struct token; needs FORMAT_2_7 */
+    struct login_alias login; /* needs FORMAT_2_7 */
+    json_t *created_by;       /* see core/records/identity/origin.h; or NULL */
+    json_t *policies;         /* final; sorted and deduped here */
     json_t *meta, *internal, *bound_cidrs;
     const struct mount *mount; /* whose limits hold; NULL: auth/token/'s */
     int64_t ttl_s, max_ttl_s, period_s, explicit_max_ttl_s, num_uses;
@@ -68,6 +70,8 @@ int token_lookup_hash(struct request *req, const char *hash, struct token **ret_
 /* The names of a token's own policies (borrowed) and of those that it has through its entity (or NULL): the request's.
  */
 const json_t *token_all_policies(struct request *req, json_t *own, const json_t *identity_policies);
+/* Those of an entity's policies that are within a token's entity_scope: the request's, or NULL if there are none. */
+json_t *token_scoped_policies(struct request *req, const json_t *entity_scope, json_t *of_entity);
 /* How many service tokens there are: those that have an accessor. */
 int token_count(struct request *req, size_t *ret_n) MUST_CHECK;
 /*
@@ -113,7 +117,7 @@ int token_expire(struct request *req, const char *hash, bool *ret_more) MUST_CHE
 /* The same for some tokens of the request's namespace, which ends: whichever come first. */
 int token_expire_some(struct request *req, bool *ret_more) MUST_CHECK;
 /*
- * Writes the data of a lookup. identity_policies: those of its entity, as from holder_policies(). show_id: the token's
+ * Writes the data of a lookup. identity_policies: as from token_scoped_policies(). show_id: the token's
  * text, or NULL for "".
  */
 void token_put(struct buf *out, const struct request *req, const struct token *token, const json_t *identity_policies,

@@ -14,18 +14,18 @@ bool token_text_is_batch(const char *text)
     return strncmp(text, PREFIX, strlen(PREFIX)) == 0;
 }
 
-static int place(struct barrier *barrier, unsigned char ret_key[STORE_KEY_SIZE])
+static int place(struct barrier *barrier, const char *binding, unsigned char ret_key[STORE_KEY_SIZE])
 {
-    return barrier_record_key(barrier, "token/batch/", "", ret_key);
+    return barrier_record_key(barrier, "token/batch/", binding, ret_key);
 }
 
-int token_batch_seal(struct barrier *barrier, const json_t *record, struct buf *ret_text)
+int token_batch_seal(struct barrier *barrier, const char *binding, const json_t *record, struct buf *ret_text)
 {
     unsigned char key[STORE_KEY_SIZE];
     char text[TOKEN_BATCH_TEXT_MAX + 1];
     struct buf sealed = BUF_INIT;
     char *plain = json_format(record);
-    int rc = place(barrier, key);
+    int rc = place(barrier, binding, key);
     if (rc == OK)
         rc = barrier_encrypt(barrier, key, "", plain, strlen(plain), &sealed);
     if (rc == OK && strlen(PREFIX) + BASE64_SIZE(sealed.len) > sizeof text)
@@ -52,7 +52,8 @@ static uint32_t term_of(const unsigned char *sealed, size_t size)
     return reader_u32(&reader);
 }
 
-int token_batch_open(struct barrier *barrier, uint32_t oldest_term, const char *text, json_t **ret_record)
+int token_batch_open(struct barrier *barrier, uint32_t oldest_term, const char *binding, const char *text,
+                     json_t **ret_record)
 {
     unsigned char key[STORE_KEY_SIZE], sealed[TOKEN_BATCH_TEXT_MAX];
     struct buf plain = BUF_INIT;
@@ -62,7 +63,7 @@ int token_batch_open(struct barrier *barrier, uint32_t oldest_term, const char *
     if (rc == OK)
         rc = base64url_decode(text + strlen(PREFIX), sealed, sizeof sealed, &size);
     if (rc == OK)
-        rc = term_of(sealed, size) >= oldest_term ? place(barrier, key) : ERR_NOTFOUND;
+        rc = term_of(sealed, size) >= oldest_term ? place(barrier, binding, key) : ERR_NOTFOUND;
     if (rc == OK)
         rc = barrier_decrypt(barrier, key, sealed, size, NULL, &plain);
     if (rc == OK)

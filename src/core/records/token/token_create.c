@@ -11,6 +11,7 @@
 #include "core/context/core_private.h"
 #include "core/records/expiry/expiry_order.h"
 #include "core/records/identity/holder.h"
+#include "core/records/identity/login_alias.h"
 #include "core/records/identity/member.h"
 #include "core/records/identity/origin.h"
 #include "core/records/mount/mount.h"
@@ -39,6 +40,7 @@ static int auth_object(struct request *req, const char *client_token, const char
     int rc = holder_policies(req, entity_id, &more);
     if (rc != OK)
         return rc;
+    more = token_scoped_policies(req, json_list_at(record, "entity_scope"), more);
     req->granted_name = arena_strdup(&req->arena, json_str(record, "display_name", ""));
     *ret_auth = json_pack("{s:s, s:s, s:O, s:O*, s:O*, s:O?, s:I, s:b, s:s, s:s, s:b, s:n, s:I}", "client_token",
                           client_token, "accessor", accessor, "policies", token_all_policies(req, own, more),
@@ -85,6 +87,9 @@ static json_t *new_record(const struct token_order *order, const char *accessor,
         json_object_set(record, "created_by", order->created_by);
     if (order->meta != NULL)
         json_object_set(record, "meta", order->meta);
+    if (order->entity_scope != NULL)
+        json_object_set(record, "entity_scope", order->entity_scope);
+    login_alias_write(order->login, record);
     if (order->internal != NULL && !order->is_batch) /* it is for renewing, and may hold a password */
         json_object_set(record, "internal", order->internal);
     if (json_array_size(order->bound_cidrs) > 0)
@@ -194,7 +199,7 @@ static int create_batch(struct request *req, const struct token_order *order, js
     origin_set_secret_id_creators(req, order->internal, record);
     rc = origin_set_generation(req, record);
     if (rc == OK)
-        rc = token_batch_seal(keys.barrier, record, &text);
+        rc = token_batch_seal(keys.barrier, batch_keys_binding(&keys, 0), record, &text);
     buf_puts(&text, rc == OK ? namespace_suffix(req) : "");
     if (rc == ERR_TOO_LARGE)
         rc = fail(req, ERR_INVALID,

@@ -13,6 +13,15 @@
 /* 64 hex digits, ".<namespace>" except in the root namespace, and the terminator. */
 #define TOKEN_HASH_SIZE (64 + 1 + NAMESPACE_ID_MAX + 1)
 
+/*
+ * The alias metadata that one login reported. All logins under one name share an alias, which has the values of the
+ * latest. So a token keeps those of its own login, and passes them on to its children.
+ */
+struct login_alias {
+    const char *accessor; /* of the auth mount; NULL without a login, and for tokens from before FORMAT_2_7 */
+    json_t *metadata;     /* or NULL */
+};
+
 struct token {
     char hash[TOKEN_HASH_SIZE];
     const struct namespace *namespace; /* the token is valid there and in all descendants */
@@ -23,7 +32,8 @@ struct token {
     const char *type;             /* "service", "batch" */
     const char *role;             /* or "" */
     const char *entity_id;        /* or "" */
-    json_t *identity_policies;    /* policies from its entity, set by policy_acl(); or NULL */
+    json_t *entity_scope;         /* the entity's policies that may grant it anything; NULL: all. The rest restrict */
+    json_t *identity_policies;    /* policies from its entity, within that scope, set by policy_acl(); or NULL */
     json_t *policies;             /* sorted */
     json_t *meta;                 /* or NULL */
     json_t *internal;             /* the auth method's private data; or NULL */
@@ -35,6 +45,7 @@ struct token {
     int64_t renewed_ttl_s; /* what its last renewal granted; 0: not renewed yet */
     int64_t num_uses;      /* 0: unlimited; -1: the last one is being used */
     bool renewable, is_root, is_batch;
+    bool has_ceiling;     /* its entity has policies outside of entity_scope; set by policy_acl() */
     const json_t *record; /* the stored record; owns all of the above; shared, see txn_get_shared() */
 };
 

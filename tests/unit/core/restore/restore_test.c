@@ -108,9 +108,9 @@ int64_t core_time_ms(struct core *core)
     return 1;
 }
 
-void quarantine_put_begin(struct core *core, enum quarantine_cause cause, struct buf *entry)
+void quarantine_put_begin(struct core *core, enum quarantine_cause cause, bool is_copy, struct buf *entry)
 {
-    (void)core, (void)cause, (void)entry;
+    (void)core, (void)cause, (void)is_copy, (void)entry;
 }
 
 void timeline_begin_at_restore(struct buf *entry)

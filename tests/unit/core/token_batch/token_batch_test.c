@@ -10,8 +10,8 @@ static int open_with(const char *policies, json_t **ret_record)
     struct barrier *barrier = open_barrier();
     struct buf text = BUF_INIT;
     json_t *record = json_pack("{s:o}", "policies", json_loads(policies, 0, NULL));
-    assert_int_equal(token_batch_seal(barrier, record, &text), OK);
-    int rc = token_batch_open(barrier, 0, buf_str(&text), ret_record);
+    assert_int_equal(token_batch_seal(barrier, "", record, &text), OK);
+    int rc = token_batch_open(barrier, 0, "", buf_str(&text), ret_record);
     buf_close(&text);
     json_decref(record);
     barrier_free(barrier);

@@ -1,0 +1,90 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "core/records/policy/policy_restricts.h"
+
+#include <string.h>
+
+#include "base/json.h"
+#include "core/engine/request.h"
+#include "core/records/policy/policy_sample.h"
+
+/* A rule without capabilities denies too, because it wins over wider rules. */
+static bool rule_denies(const struct acl_rule *rule)
+{
+    return rule->capabilities == 0 || (rule->capabilities & CAP_DENY) != 0 || rule->limits.factors != NULL;
+}
+
+/* The length of a rule's text before its first wildcard or template. */
+static size_t fixed_length(const char *path)
+{
+    return strcspn(path, "+*{");
+}
+
+/* Whether two rules may match the same path. May be true for rules that differ only after a wildcard. */
+static bool may_overlap(const char *a, const char *b)
+{
+    if (fixed_length(a) > fixed_length(b))
+        return may_overlap(b, a);
+    size_t n = fixed_length(a);
+    return strncmp(a, b, n) == 0 && (a[n] != '\0' || fixed_length(b) == n || strcmp(b + n, "/") == 0);
+}
+
+/* A token role can give a child token any policy, so a grant of one counts as a grant of every path. */
+static bool may_grant(struct request *req, const struct acl *other, const char *path)
+{
+    const char *token_roles = request_whole_path(req, "auth/token/create/*");
+    for (size_t i = 0; i < other->n_rules; i++) {
+        const char *granted = sample_of_rule(&req->arena, &other->rules[i].pattern);
+        if ((other->rules[i].capabilities & CAP_DENY) == 0 &&
+            (may_overlap(granted, path) || may_overlap(granted, token_roles)))
+            return true;
+    }
+    return false;
+}
+
+static bool limits_requests(const struct rule_limits *limits)
+{
+    size_t n_parameters =
+        json_object_size(limits->allowed) + json_object_size(limits->denied) + json_array_size(limits->required);
+    return n_parameters > 0 || limits->min_wrap_s != 0 || limits->max_wrap_s != 0;
+}
+
+/* Whether the rule takes something away from what another policy grants: only the most specific rule applies. */
+static bool rule_narrows(struct request *req, const struct acl_rule *rule, const struct acl *other)
+{
+    const char *path = sample_of_rule(&req->arena, &rule->pattern);
+    const struct acl_rule *grant = matcher_find(&other->matcher, path, false);
+    if (grant == NULL || (grant->capabilities & CAP_DENY) != 0)
+        return false;
+    if (strcmp(sample_of_rule(&req->arena, &grant->pattern), path) == 0) /* the two are merged */
+        return limits_requests(&rule->limits);
+    return matcher_better(grant, rule) == rule &&
+           ((grant->capabilities & ~rule->capabilities) != 0 || limits_requests(&rule->limits));
+}
+
+int policy_literal_acl(struct request *req, const char *name, struct acl **ret_acl)
+{
+    struct acl *acl;
+    int rc = policy_acl_of(req, name, &acl);
+    if (rc != OK)
+        return rc;
+    *ret_acl = acl_filled_literally(&req->arena, acl);
+    acl_unref(acl);
+    return OK;
+}
+
+bool acl_denies(const struct acl *acl)
+{
+    for (size_t i = 0; i < acl->n_rules; i++)
+        if (rule_denies(&acl->rules[i]))
+            return true;
+    return false;
+}
+
+bool acl_restricts(struct request *req, const struct acl *acl, const struct acl *other)
+{
+    for (const struct acl_rule *rule = acl->rules; rule < acl->rules + acl->n_rules; rule++)
+        if (rule_denies(rule) ? may_grant(req, other, sample_of_rule(&req->arena, &rule->pattern))
+                              : rule_narrows(req, rule, other))
+            return true;
+    return false;
+}
