@@ -20,7 +20,7 @@ coffer_layer(coffer_cli
             client/event_stream.c command/events.c run/refresh.c run/watch.c
             setup/answers.c setup/certificates.c setup/configuration.c setup/drain_time.c setup/files.c setup/next_steps.c setup/setup.c
             site/commands.c site/endpoint.c site/follow.c site/format.c site/join.c site/promote.c site/status.c site/switch.c
-            upgrade/check.c upgrade/engine_limits.c upgrade/policy.c upgrade/policy_exceptions.c upgrade/release.c
+            upgrade/check.c upgrade/engine_limits.c upgrade/logins.c upgrade/policy.c upgrade/policy_exceptions.c upgrade/release.c
             upgrade/rules.c upgrade/scan.c
     LINK coffer_aws coffer_http_client coffer_archive coffer_config coffer_seal PkgConfig::YAML PkgConfig::ZLIB)
 target_compile_definitions(coffer_cli PRIVATE COFFER_VERSION="${PROJECT_VERSION}")

@@ -22,7 +22,7 @@ class Jobs:
         self.admin, self.method = admin, method
         admin.write("sys/auth/jobs", type=method).ok()
         self.accessor = admin.read("sys/auth/jobs").ok(200).data["accessor"]
-        self.template = "{{identity.entity.aliases.%s.metadata.place}}" % self.accessor
+        self.template = "{{identity.entity.aliases." + self.accessor + ".metadata.place}}"
         admin.write("sys/policies/acl/job", policy=POLICY % self.template).ok()
         admin.write("sys/mounts/kv", type="kv").ok()
         for place in PLACES:

@@ -6,6 +6,7 @@
 
 #include "base/json_text.h"
 #include "cli/upgrade/engine_limits.h"
+#include "cli/upgrade/logins.h"
 #include "cli/upgrade/policy.h"
 #include "cli/upgrade/policy_exceptions.h"
 
@@ -27,8 +28,6 @@ static bool lacks_entity_search(const struct upgrade_record *policy)
            !(upgrade_policy_grants(policy, "update", "identity/lookup/entities") &&
              upgrade_policy_grants(policy, "sudo", "identity/lookup/entities"));
 }
-
-/* ---- Tokens and logins ---- */
 
 /* ---- Secrets engines ---- */
 
@@ -130,6 +129,63 @@ const struct upgrade_rule upgrade_rules[] = {
      .affects = upgrade_repeats_guard},
 
     /* ---- Tokens and logins ---- */
+    {.id = "child-token-policies",
+     .change = "These policies allow creating tokens. A new token with named policies no longer gets those of its "
+               "creator's entity and groups.",
+     .advice = "Name every policy that the token needs, or none.",
+     .mount = "sys",
+     .path = "policies/acl/",
+     .affects = upgrade_creates_tokens},
+    {.id = "token-role-policies",
+     .change = "If these roles or their requests name policies, a new token no longer gets those of its creator's "
+               "entity and groups.",
+     .advice = "Add every policy that their tokens need to `allowed_policies`.",
+     .mount = "auth/token",
+     .path = "roles/",
+     .affects = upgrade_passes_on_entity},
+    {.id = "alias-metadata-policies",
+     .change = "In these policies, a template on alias metadata keeps the values of a new token's own login. It "
+               "followed the latest login.",
+     .advice = "To withdraw a value from a token, revoke the token.",
+     .mount = "sys",
+     .path = "policies/acl/",
+     .affects = upgrade_uses_alias_metadata},
+    {.id = "alias-metadata-roles",
+     .change = "In these roles, a template on alias metadata gives the values of the caller's own login.",
+     .mount = "aws pki ssh",
+     .path = "roles/",
+     .affects = upgrade_uses_alias_metadata},
+    {.id = "alias-metadata-claims",
+     .change = "In these identity tokens, a template on alias metadata gives the values of the caller's own login.",
+     .mount = "identity",
+     .path = "oidc/role/ oidc/scope/",
+     .is_optional = true,
+     .affects = upgrade_uses_alias_metadata},
+    {.id = "missing-groups-claim",
+     .change = "If a group of the mount has a denial, a control group or a narrower rule, these roles refuse a login "
+               "that may lack that group: its token has no groups claim, or userinfo fails. Roles without "
+               "`groups_claim` refuse the group's members.",
+     .advice = "Have the provider always send the claim. If it leaves it out for users without groups, write "
+               "`require_groups=false`.",
+     .mount = "auth/jwt auth/oidc",
+     .path = "role/",
+     .affects = upgrade_role_may_lack_groups},
+    {.id = "hidden-groups",
+     .change = "If a group of these mounts has a denial, a control group or a narrower rule, a login or renewal is "
+               "refused when the directory or GitHub's single sign-on may be hiding that group.",
+     .advice = "Look for `groups may be missing` in the server's log, and let Coffer see those users' groups.",
+     .mount = "auth/ldap auth/github",
+     .path = "config",
+     .affects = upgrade_mount_may_lack_groups},
+    {.id = "jwt-public-issuer",
+     .needs_action = true,
+     .change =
+         "These roles admit everybody who has an account with their issuer. Their logins and renewals will be refused.",
+     .advice =
+         "Add `bound_subject` or `bound_claims`. To admit everybody, bind `sub` to `*` with `bound_claims_type=glob`.",
+     .mount = "auth/jwt auth/oidc",
+     .path = "role/",
+     .affects = upgrade_admits_everybody},
 
     /* ---- Secrets engines ---- */
     {.id = "aws-session-name",
