@@ -272,7 +272,8 @@ static int check_new_servers(struct request *req, const json_t *config)
 {
     if (json_str(config, "bindpass", "")[0] == '\0' || field_given(req, "bindpass") || !adds_server(req, config))
         return OK;
-    return fail(req, ERR_INVALID, "'bindpass' must be given with a new 'url': the stored one is not sent to another server");
+    return fail(req, ERR_INVALID,
+                "'bindpass' must be given with a new 'url': the stored one is not sent to another server");
 }
 
 int ldap_config_write(struct request *req)

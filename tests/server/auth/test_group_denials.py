@@ -170,6 +170,14 @@ def test_without_required_groups_only_a_known_member_needs_the_claim(admin: Clie
     assert not company.bob_reads()
 
 
+@pytest.mark.parametrize("path", ["kv2/data/prod/*", "kv2/prod/*"])
+def test_a_login_without_groups_lifts_no_denial_that_holds_on_a_second_path(admin: Client, path: str) -> None:
+    company = Company(admin, DENY.replace("kv/prod", path))
+    admin.write("sys/mounts/kv2", type="kv-v2").ok()
+    admin.write("sys/policies/acl/staff", policy='path "kv2/metadata/*" { capabilities = ["delete"] }').ok()
+    company.login("plain").refused(400, 'without the group "trainees"')
+
+
 def test_a_login_at_another_mount_works_and_keeps_the_denial(admin: Client) -> None:
     company = Company(admin)
     admin.write("sys/auth/userpass", type="userpass").ok()

@@ -153,6 +153,25 @@ def test_what_restricts_the_entity_restricts_the_child_at_once(team: Team, limit
     assert [reads(child) for child in children] == [{"app/db"}, {"app/db"}]
 
 
+def test_the_entitys_denial_holds_on_the_childs_second_paths(team: Team) -> None:
+    team.admin.write("sys/mounts/kv2", type="kv-v2").ok()
+    team.office.set_policy("app", rule("kv2/*", "delete"))
+    team.restrict(rule("kv2/data/prod/*", "deny"))
+    child = create(team.ann.client, policies=["app"])
+    child.delete("kv2/metadata/app/db").ok()
+    child.delete("kv2/metadata/prod/db").refused(403)
+
+
+def test_a_refused_template_value_and_the_entitys_control_group_both_restrict_the_child(team: Team) -> None:
+    team.admin.write("identity/entity/name/ann", metadata={"folder": "app/db"}).ok()
+    team.office.set_policy("app", rule("kv/app/*") + rule("kv/{{identity.entity.metadata.folder}}", "list"))
+    team.restrict(controlled("kv/app/key"))
+    child = create(create(team.ann.client, policies=["app", "creator"]), policies=["app"])
+    child.read("kv/app/db").refused(403)
+    held(child.read("kv/app/key"))
+    assert child.write("sys/policies/explain-self", path="kv/app/key").ok(200).data["rule"] == "kv/app/key"
+
+
 def test_the_entitys_denial_holds_on_a_route_that_needs_no_rule(team: Team) -> None:
     child = create(team.ann.client, policies=["app"])
     child.write("sys/policies/explain-self", path="kv/app/db").ok(200)

@@ -185,7 +185,8 @@ extern const char policy_default_text[];
 /*
  * What a token may do at a whole path (NULL: anywhere, as a second path needs), by its own policies and those of its
  * entity, as the transaction sees them; parsed ones are kept by their records' tags. Names without a policy grant
- * nothing. A new reference. ERR_DENIED, said, when its entity is gone or disabled. Sets token->identity_policies and token->has_ceiling.
+ * nothing. A new reference. ERR_DENIED, said, when its entity is gone or disabled. Sets token->identity_policies and
+ * token->has_ceiling.
  */
 int policy_acl(struct request *req, struct token *token, const char *path, struct acl **ret_acl) MUST_CHECK;
 /* The ACL of one policy, with its templates unfilled; empty if there is no such policy. */

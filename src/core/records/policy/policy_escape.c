@@ -205,7 +205,8 @@ static bool allows(const struct search *search, const struct acl *acl, const cha
     return true;
 }
 
-static const json_t *factors_on(const struct search *search, const struct acl *acl, const char *path, unsigned capability)
+static const json_t *factors_on(const struct search *search, const struct acl *acl, const char *path,
+                                unsigned capability)
 {
     return acl_rule_on(search->req, acl, path, capability, (capability & LISTING) != 0).factors;
 }

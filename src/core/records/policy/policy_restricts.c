@@ -77,11 +77,30 @@ bool acl_denies(const struct acl *acl)
     for (size_t i = 0; i < acl->n_rules; i++)
         if (rule_denies(&acl->rules[i]))
             return true;
-    return false;
+    return acl->guards.n > 0;
+}
+
+/* A guard also holds on the second paths of its mount. If the mount cannot be read, it may hold anywhere. */
+static bool guard_restricts(struct request *req, const struct acl_rule *reading, const struct acl *other)
+{
+    const char *sample = sample_of_rule(&req->arena, &reading->pattern);
+    struct acl_place mount;
+    if (may_grant(req, other, sample) || acl_place_find(req, sample, &mount) != OK)
+        return true;
+    json_t *reached = json_object(), *unused;
+    bool restricts = false;
+    sample_add_reached(&req->arena, &mount, &reading->pattern, reached, json_true());
+    json_object_foreach(reached, sample, unused)
+        restricts = restricts || may_grant(req, other, sample);
+    json_decref(reached);
+    return restricts;
 }
 
 bool acl_restricts(struct request *req, const struct acl *acl, const struct acl *other)
 {
+    for (size_t i = 0; i < acl->guards.n; i++)
+        if (guard_restricts(req, &acl->guards.readings[i], other))
+            return true;
     for (const struct acl_rule *rule = acl->rules; rule < acl->rules + acl->n_rules; rule++)
         if (rule_denies(rule) ? may_grant(req, other, sample_of_rule(&req->arena, &rule->pattern))
                               : rule_narrows(req, rule, other))
