@@ -4,9 +4,10 @@
 #include <string.h>
 #include <sys/param.h>
 
-#define HOUR_S       3600
-#define DAY_S        86400
-#define SERVER_TTL_S (32 * DAY_S) /* unless its configuration file, which the check cannot see, has other TTLs */
+#define HOUR_S 3600
+#define DAY_S  86400
+#define SERVER_TTL_S                                                                                                   \
+    (INT64_C(32) * DAY_S) /* unless its configuration file, which the check cannot see, has other TTLs */
 
 static int64_t tuned_s(const struct upgrade_record *record, const char *name)
 {
