@@ -157,6 +157,16 @@
 
 # ---- Policies ----
 
+- why: An exception that is carved out of a grant holds on that grant's other paths to the same thing.
+  at: "*"
+  request: POST auth/people/users/Alice/policies
+  in: [policy_rules]
+
+- why: A denial beats a grant that it lies wholly inside, and one that can match nothing as written is read as it was meant.
+  at: "*"
+  request: ["GET cased/team/*/db", GET auth/people/users/aliCE]
+  in: [policy_rules]
+
 - why: What is wrong with a template is said with its place.
   at: errors.0
   request: POST sys/policies/acl/bad

@@ -76,12 +76,17 @@ bool route_is_second_path(const struct route *routes, const struct route *second
     return false;
 }
 
-bool route_may_be_second_path(const struct route *routes, const struct route *route)
+bool route_takes_alias(const struct route *route)
+{
+    return strstr(route->path, "_ref") != NULL;
+}
+
+bool route_has_other_paths(const struct route *routes, const struct route *route)
 {
     for (const struct route *other = routes; other->path != NULL; other++)
-        if (other->handler == route->handler && other != route)
+        if (other->handler == route->handler && other != route && strcmp(other->path, route->path) != 0)
             return true;
-    return route->second_path_of != NULL || strstr(route->path, "_ref") != NULL;
+    return route->second_path_of != NULL || route_takes_alias(route);
 }
 
 /* ---- Names ---- */

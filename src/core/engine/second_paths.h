@@ -17,8 +17,10 @@ bool route_is_second_path(const struct route *routes, const struct route *second
 /* Finds the rows whose job `second` can do, and returns how many there are. */
 size_t route_first_paths(const struct route *routes, const struct route *second,
                          const struct route *ret_rows[FIRST_PATHS_MAX]);
-/* Whether the row may have first paths, or a name with an alias. Much cheaper than finding them. */
-bool route_may_be_second_path(const struct route *routes, const struct route *route);
+/* Whether a name in its path may be the alias "default", which has several spellings. */
+bool route_takes_alias(const struct route *route);
+/* Whether another path may lead to the same thing. Much cheaper than finding it. */
+bool route_has_other_paths(const struct route *routes, const struct route *route);
 
 /* What a path has for one capture of its route. Neither text is terminated. */
 struct route_name {

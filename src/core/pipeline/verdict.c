@@ -69,7 +69,7 @@ const char *request_rule_spelling(struct request *req, const struct acl *acl, co
 bool request_is_decided_elsewhere(const struct request *req)
 {
     return req->route != NULL && req->mount->plugin == NULL &&
-           (has_flag(req, ROUTE_RULE_SPELLINGS) || route_may_be_second_path(request_routes(req), req->route));
+           (has_flag(req, ROUTE_RULE_SPELLINGS) || route_has_other_paths(request_routes(req), req->route));
 }
 
 bool request_may_see_rules(struct request *req, const struct acl *acl)

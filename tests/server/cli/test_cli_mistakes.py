@@ -133,7 +133,7 @@ def test_revoking_a_prefix_as_if_it_were_a_lease_is_no_success(server: Node, cli
 
 
 @pytest.mark.parametrize(("path", "capability", "warning"), [
-    ("v2/shop/*", "read", 'Use "v2/data/shop/*"'), ("/v2/database", "deny", 'Use "v2/data/database"'),
+    ("v2/shop/*", "read", 'Use "v2/data/shop/*"'), ("/v2/database", "read", 'Use "v2/data/database"'), ("/v2/database", "deny", None),
     ("v2/data/shop/*", "list", 'lists at "v2/metadata/shop/*"'), ("v2/data/*/db", "read", "only at the end"),
     ("v2/data//db", "read", "two slashes"),
     *((path, "read", None) for path in ("v2/*", "v2/+/shop/*", "v2/d*", "v2/config", "v2/data/{{identity.entity.id}}/*", "v1/shop/*", "later/*")),

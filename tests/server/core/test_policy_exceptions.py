@@ -159,6 +159,18 @@ def test_a_second_path_waits_for_the_approval_that_the_first_needs(admin: Client
     assert admin.read("secret/metadata/prod/db").data["versions"]["1"]["destroyed"]
 
 
+def test_an_inbox_in_another_namespace_shows_what_a_second_path_needs(admin: Client) -> None:
+    """Both namespaces have a mount secret/, of different versions."""
+    admin.write("sys/namespaces/below").ok(200)
+    below = admin.within(f"{admin.namespace}/below")
+    below.write("sys/mounts/secret", type="kv").ok()
+    office = Office(admin)
+    ann, rita = office.person("ann", groups="security"), office.person("rita", WIDE + controlled("secret/data/prod/*", ALL))
+    request = held(rita.client.write("secret/destroy/prod/db", versions=[1]))
+    inbox = ann.client.within(below.namespace, ann.client.token).list("sys/approvals").ok(200).data["key_info"]
+    assert inbox[request.accessor]["needs"] == "1 of security"
+
+
 def test_a_control_group_under_a_repeated_key_holds_but_grants_nothing(admin: Client) -> None:
     group = {"factor": {"ops": {"identity": {"group_names": ["security"], "approvals": 1}}}}
     rita = Office(admin).person("rita", REPEATED % json.dumps({"capabilities": ["read", "delete"], "control_group": group}))

@@ -297,11 +297,12 @@ static void apply_first_path(const struct inquiry *inquiry, const struct route *
 static void apply_first_paths(const struct inquiry *inquiry, const struct acl_rule *grant, struct acl_verdict *verdict)
 {
     const struct route *rows[FIRST_PATHS_MAX];
-    if (inquiry->route == NULL || !route_may_be_second_path(inquiry->place.routes, inquiry->route))
-        return;
-    size_t n = route_first_paths(inquiry->place.routes, inquiry->route, rows);
-    for (size_t i = 0; i <= n && verdict->reason == ACL_ALLOWED; i++)
-        apply_first_path(inquiry, i < n ? rows[i] : inquiry->route, grant, verdict);
+    const struct route *route = inquiry->route;
+    size_t n = route != NULL ? route_first_paths(inquiry->place.routes, route, rows) : 0;
+    for (size_t i = 0; i < n && verdict->reason == ACL_ALLOWED; i++)
+        apply_first_path(inquiry, rows[i], grant, verdict);
+    if (route != NULL && route_takes_alias(route) && verdict->reason == ACL_ALLOWED)
+        apply_first_path(inquiry, route, grant, verdict);
 }
 
 /* A filtered list asks about each of its names, so only what the verdict needs stays in the request's arena. */

@@ -43,6 +43,7 @@ struct acl_place acl_place_in(struct request *req, const struct mount *mount, co
     return place;
 }
 
+/* req->mounts would be another namespace's during a namespace_visit(). */
 static int find_in_namespace(struct request *req, const char *path, struct acl_place *ret_place)
 {
     struct mount_table *mounts;
@@ -58,11 +59,8 @@ int acl_place_find(struct request *req, const char *path, struct acl_place *ret_
 {
     const struct namespace *namespace;
     size_t len;
-    const struct mount *mount = is_in_own_mount(req, path) ? req->mount : NULL;
-    if (mount == NULL && req->mounts != NULL && str_starts_with(path, req->namespace->path))
-        mount = mount_table_find(req->mounts, path + strlen(req->namespace->path));
-    *ret_place = acl_place_in(req, mount, path);
-    if (mount != NULL || req->txn == NULL)
+    *ret_place = acl_place_in(req, req->mount, path);
+    if (is_in_own_mount(req, path) || req->txn == NULL)
         return OK;
     int rc = namespace_resolve(req, path, &namespace, &len);
     if (rc != OK || namespace->is_sealed)
