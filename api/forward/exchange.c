@@ -63,7 +63,6 @@ static void send_reply(void *arg)
                                         .body = exchange->reply_body.data,
                                         .file = has_file ? &exchange->reply_file : NULL,
                                         .len = has_file ? exchange->reply_file.size : exchange->reply_body.len,
-                                        .is_streamed = has_file && forward_takes_stream(&exchange->call),
                                         .client = exchange->client};
     exchange->is_running = false;
     if (exchange->has_valid_token)

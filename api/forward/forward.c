@@ -17,7 +17,6 @@
 #define HANGUP_MS   1000  /* after so long a wait, a request is sent only if its client is still there */
 #define TICK_MS     20
 #define WARNING_MS  60000
-#define SERIAL_MAX  64                     /* connections that a member before 2.2 accepts from one node */
 #define DIALERS     (2 * HTTP_THREADS_MAX) /* dialing a silent leader must not delay dialing the next */
 
 struct leader {
@@ -91,19 +90,17 @@ static void run_dial(void *arg)
     loop_post(dial->dispatcher->worker, 0, end_dial, dial);
 }
 
-static size_t count_connections(const struct dispatcher *dispatcher)
+static bool has_connection(const struct dispatcher *dispatcher)
 {
-    size_t n = 0;
     for (const struct upstream *at = LIST_FIRST(&dispatcher->upstreams); at != NULL; at = LIST_NEXT(at, link))
-        n += at->retired_ms == 0;
-    return n;
+        if (at->retired_ms == 0)
+            return true;
+    return false;
 }
 
-/* A multiplexed connection always has room, so only an older leader gets more than one. */
 static void start_dial(struct dispatcher *dispatcher, int64_t now_ms)
 {
-    if (dispatcher->dial != NULL || now_ms < dispatcher->next_dial_ms ||
-        count_connections(dispatcher) >= SERIAL_MAX / loop_count(dispatcher->worker))
+    if (dispatcher->dial != NULL || now_ms < dispatcher->next_dial_ms)
         return;
     dispatcher->dial = must_have(malloc(sizeof *dispatcher->dial));
     *dispatcher->dial = (struct dial){.dispatcher = dispatcher, .leader = dispatcher->leader};
@@ -202,11 +199,10 @@ static void release_other_sites(struct dispatcher *dispatcher, int64_t now_ms)
     expire_link_relays(&dispatcher->retries, now_ms);
 }
 
-/* Waiting for one of an older leader's connections is not waiting for a leader. */
 static void tick(struct dispatcher *dispatcher, int64_t now_ms)
 {
     int64_t elapsed_ms = now_ms - dispatcher->ticked_ms;
-    bool is_connected = dispatcher->has_leader && count_connections(dispatcher) > 0;
+    bool is_connected = dispatcher->has_leader && has_connection(dispatcher);
     dispatcher->ticked_ms = now_ms;
     if (loop_is_draining(dispatcher->worker) && (!is_connected || dispatcher->is_leader_silent))
         release_other_sites(dispatcher, now_ms);

@@ -5,12 +5,9 @@
 #include <sys/param.h>
 #include <unistd.h>
 
-#define SERIAL_HEADER     5
-#define SERIAL_FILE_FRAME (1u << 20) /* older members accept no other size */
-
-void mux_init(struct mux *mux, bool is_serial, const struct mux_handlers *handlers, void *ctx)
+void mux_init(struct mux *mux, const struct mux_handlers *handlers, void *ctx)
 {
-    *mux = (struct mux){.handlers = handlers, .ctx = ctx, .is_serial = is_serial};
+    *mux = (struct mux){.handlers = handlers, .ctx = ctx};
     STAILQ_INIT(&mux->small);
     STAILQ_INIT(&mux->large);
     turns_init(&mux->backlog);
@@ -36,8 +33,6 @@ static struct mux_stream *find_stream(const struct mux *mux, uint32_t id)
 
 uint32_t mux_next_id(struct mux *mux)
 {
-    if (mux->is_serial)
-        return 0;
     do
         mux->last_id++;
     while (find_stream(mux, mux->last_id) != NULL);
@@ -78,30 +73,25 @@ static bool is_frame_allowed(const struct mux *mux)
     case FORWARD_BODY:
         return mux->unread > 0 && (stream != NULL ? mux->unread <= stream->unread : !is_server(mux));
     case FORWARD_CANCEL:
-        return is_server(mux) && !mux->is_serial && mux->unread == 0;
+        return is_server(mux) && mux->unread == 0;
     case FORWARD_GOAWAY:
-        return !is_server(mux) && !mux->is_serial && mux->unread == 0;
+        return !is_server(mux) && mux->unread == 0;
     default:
         return false;
     }
 }
 
-static size_t header_size(const struct mux *mux)
-{
-    return mux->is_serial ? SERIAL_HEADER : MUX_HEADER_MAX;
-}
-
 static int read_header(struct mux *mux, struct reader *input)
 {
-    size_t n = MIN(header_size(mux) - mux->header_len, (size_t)(input->end - input->at));
+    size_t n = MIN(MUX_HEADER_SIZE - mux->header_len, (size_t)(input->end - input->at));
     memcpy(mux->header + mux->header_len, reader_bytes(input, n), n);
     mux->header_len += n;
-    if (mux->header_len < header_size(mux))
+    if (mux->header_len < MUX_HEADER_SIZE)
         return OK;
     struct reader header = reader_of(mux->header, mux->header_len);
     mux->unread = reader_u32(&header);
     mux->type = reader_u8(&header);
-    mux->id = mux->is_serial ? 0 : reader_u32(&header);
+    mux->id = reader_u32(&header);
     return is_frame_allowed(mux) ? OK : ERR_INVALID;
 }
 
@@ -163,8 +153,8 @@ int mux_read(struct mux *mux, const void *bytes, size_t len)
     struct reader input = reader_of(bytes, len);
     int rc = OK;
     while (rc == OK && !reader_done(&input)) {
-        rc = mux->header_len < header_size(mux) ? read_header(mux, &input) : read_payload(mux, &input);
-        if (rc == OK && mux->header_len == header_size(mux) && mux->unread == 0)
+        rc = mux->header_len < MUX_HEADER_SIZE ? read_header(mux, &input) : read_payload(mux, &input);
+        if (rc == OK && mux->header_len == MUX_HEADER_SIZE && mux->unread == 0)
             rc = end_frame(mux);
     }
     return rc;
@@ -172,12 +162,11 @@ int mux_read(struct mux *mux, const void *bytes, size_t len)
 
 /* ---- Writing ---- */
 
-static void put_header(const struct mux *mux, struct buf *out, enum forward_frame type, uint32_t id, uint64_t len)
+static void put_header(struct buf *out, enum forward_frame type, uint32_t id, uint64_t len)
 {
     buf_put_u32(out, (uint32_t)len);
     buf_put_u8(out, (uint8_t)type);
-    if (!mux->is_serial)
-        buf_put_u32(out, id);
+    buf_put_u32(out, id);
 }
 
 void mux_send(struct mux *mux, struct mux_stream *stream, const struct mux_message *message)
@@ -191,8 +180,7 @@ void mux_send(struct mux *mux, struct mux_stream *stream, const struct mux_messa
 
 void mux_send_control(struct mux *mux, enum forward_frame type, uint32_t id)
 {
-    if (!mux->is_serial)
-        put_header(mux, &mux->control, type, id, 0);
+    put_header(&mux->control, type, id, 0);
 }
 
 void mux_stop_sending(struct mux *mux)
@@ -209,14 +197,12 @@ bool mux_has_output(const struct mux *mux)
     return mux->control.len > 0 || !STAILQ_EMPTY(&mux->small) || mux->n_large > 0 || mux->backlog.n > 0;
 }
 
-static int put_body(const struct mux *mux, struct mux_stream *stream, struct buf *out)
+static int put_body(struct mux_stream *stream, struct buf *out)
 {
     const struct mux_message *message = &stream->message;
     uint64_t at = stream->written, left = message->len - at;
-    uint64_t frame_size = !mux->is_serial ? MUX_PIECE : message->is_streamed ? SERIAL_FILE_FRAME : message->len;
     size_t n = MIN(left, MUX_PIECE);
-    if (at % frame_size == 0)
-        put_header(mux, out, FORWARD_BODY, stream->id, MIN(left, frame_size));
+    put_header(out, FORWARD_BODY, stream->id, n);
     buf_reserve(out, n);
     if (message->file == NULL)
         memcpy(out->data + out->len, (const char *)message->body + at, n);
@@ -232,10 +218,10 @@ static int put_piece(struct mux *mux, struct mux_stream *stream, struct buf *out
 {
     const struct mux_message *message = &stream->message;
     if (stream->written == 0) {
-        put_header(mux, out, is_server(mux) ? FORWARD_REPLY : FORWARD_REQUEST, stream->id, message->head->len);
+        put_header(out, is_server(mux) ? FORWARD_REPLY : FORWARD_REQUEST, stream->id, message->head->len);
         buf_put(out, message->head->data, message->head->len);
     }
-    if (message->len > 0 && put_body(mux, stream, out) != OK)
+    if (message->len > 0 && put_body(stream, out) != OK)
         return ERR_IO;
     stream->is_sent = stream->written == message->len;
     if (!stream->is_sent) {

@@ -8,8 +8,6 @@
  * whole, and first. Large messages are sent in pieces, a few messages at a time; the rest wait in a queue that is fair
  * between clients.
  *
- * Members before 2.2 speak the serial form: one stream at a time, frames without an ID, and no control frames.
- *
  * This module only transforms bytes and touches no socket. Its input is untrusted. Threads: one.
  */
 #ifndef COFFER_API_FORWARD_MUX_H
@@ -18,10 +16,10 @@
 #include "api/forward/forward_message.h"
 #include "base/turns.h"
 
-#define MUX_PIECE      (64u << 10) /* a body up to this size is small */
-#define MUX_LARGE_MAX  8           /* large messages in transit at once */
-#define MUX_BUCKETS    512
-#define MUX_HEADER_MAX 9
+#define MUX_PIECE       (64u << 10) /* a body up to this size is small */
+#define MUX_LARGE_MAX   8           /* large messages in transit at once */
+#define MUX_BUCKETS     512
+#define MUX_HEADER_SIZE 9
 
 /* The pointers are borrowed until the message is sent, or the mux has stopped sending. */
 struct mux_message {
@@ -29,7 +27,6 @@ struct mux_message {
     const void *body;
     const struct file_range *file; /* instead of body; or NULL */
     uint64_t len;                  /* length of the body or the file */
-    bool is_streamed;              /* the head announces a file, which the serial form sends in several frames */
     uint64_t client;               /* the key for fair queuing (base/turns.h) */
 };
 
@@ -62,12 +59,11 @@ struct mux_handlers {
 struct mux {
     const struct mux_handlers *handlers;
     void *ctx;
-    bool is_serial;
     bool has_goaway; /* the peer has sent FORWARD_GOAWAY */
     uint32_t last_id;
     LIST_HEAD(, mux_stream) buckets[MUX_BUCKETS];
     /* The frame that is being read. */
-    unsigned char header[MUX_HEADER_MAX];
+    unsigned char header[MUX_HEADER_SIZE];
     size_t header_len;
     uint8_t type;
     uint32_t id, unread;
@@ -79,7 +75,7 @@ struct mux {
     struct turns backlog;
 };
 
-void mux_init(struct mux *mux, bool is_serial, const struct mux_handlers *handlers, void *ctx);
+void mux_init(struct mux *mux, const struct mux_handlers *handlers, void *ctx);
 /* Does not free the streams. Their owners can still detach them afterwards. */
 void mux_close(struct mux *mux);
 
@@ -93,7 +89,7 @@ void mux_detach(struct mux_stream *stream);
 int mux_read(struct mux *mux, const void *bytes, size_t len) MUST_CHECK;
 
 void mux_send(struct mux *mux, struct mux_stream *stream, const struct mux_message *message);
-/* Sends FORWARD_CANCEL or FORWARD_GOAWAY. Does nothing in the serial form. */
+/* Sends FORWARD_CANCEL or FORWARD_GOAWAY. */
 void mux_send_control(struct mux *mux, enum forward_frame type, uint32_t id);
 /* Drops all messages that are not completely sent. Do not call mux_send() afterwards. */
 void mux_stop_sending(struct mux *mux);

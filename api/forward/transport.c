@@ -26,7 +26,7 @@ void transport_open(struct transport *transport, struct worker *worker, struct c
                     struct channel *channel, const struct mux_handlers *handlers, void *ctx)
 {
     *transport = (struct transport){.cluster = cluster, .channel = channel, .heard_ms = clock_steady_ms()};
-    mux_init(&transport->mux, !channel_is_multiplexed(channel), handlers, ctx);
+    mux_init(&transport->mux, handlers, ctx);
     transport->watch = loop_watch_new(worker, channel_fd(channel), receive_input, transport);
     transport->is_broken = transport->watch == NULL;
     receive_input(transport); /* bytes that arrived with the handshake have already been read from the socket */

@@ -49,10 +49,7 @@ static void cancel_relay(struct relay *relay)
 
 static void give_up(struct relay *relay)
 {
-    struct transport *transport = &relay->upstream->transport;
-    if (transport->mux.is_serial) /* the rest of the reply would be mistaken for the next request's reply */
-        transport->is_broken = true;
-    if (!transport->is_broken)
+    if (!relay->upstream->transport.is_broken)
         cancel_relay(relay);
     detach_relay(relay);
     relay_refuse(relay, 502, "the active node did not respond: the request may or may not have taken effect");
@@ -100,8 +97,7 @@ struct upstream *upstream_new(struct core *core, struct worker *worker, struct c
 bool upstream_has_room(const struct upstream *upstream)
 {
     const struct transport *transport = &upstream->transport;
-    return upstream->retired_ms == 0 && !transport->is_broken && !transport->mux.has_goaway &&
-           (!transport->mux.is_serial || TAILQ_EMPTY(&upstream->relays));
+    return upstream->retired_ms == 0 && !transport->is_broken && !transport->mux.has_goaway;
 }
 
 void upstream_send(struct upstream *upstream, struct relay *relay)

@@ -21,11 +21,6 @@ size_t loop_index(const struct worker *worker)
     return (size_t)(worker - worker->server->workers);
 }
 
-size_t loop_count(const struct worker *worker)
-{
-    return worker->server->n_workers;
-}
-
 bool loop_is_draining(const struct worker *worker)
 {
     return worker->is_stopping &&

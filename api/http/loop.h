@@ -20,8 +20,6 @@ struct worker *loop_at(struct http_server *server, size_t number);
 struct worker *loop_of(const struct http_call *call);
 size_t loop_index(const struct worker *worker);
 bool worker_is_current(const struct worker *worker);
-/* The number of workers in this worker's server. */
-size_t loop_count(const struct worker *worker);
 /* Whether the server is stopping, and this worker's clients have disconnected or their grace period is over. */
 bool loop_is_draining(const struct worker *worker);
 

@@ -12,7 +12,6 @@
 #include "base/clock.h"
 #include "base/failpoint.h"
 #include "base/file.h"
-#include "base/format.h"
 #include "base/log.h"
 #include "base/secret.h"
 #include "raft/cluster/cluster_private.h"
@@ -369,17 +368,6 @@ static void run_stop(struct cluster *cluster, struct task *task)
         cluster_end_loop(cluster);
 }
 
-/* As long as programs of the first form can read the state, they must find their log, too (0012-formats.md). */
-static void close_journal(struct cluster *cluster)
-{
-    struct store_position position;
-    struct err err = {0};
-    store_position(cluster->options.store, &position, NULL);
-    if (position.index > 0 && position.format <= FORMAT_FIRST && journal_give_back(cluster->journal, &err) != OK)
-        log_warn("raft", "an older version cannot read the log: %s", err_text(&err));
-    journal_close(cluster->journal);
-}
-
 void cluster_close(struct cluster *cluster)
 {
     struct task *stop = must_have(calloc(1, sizeof *stop));
@@ -391,7 +379,7 @@ void cluster_close(struct cluster *cluster)
         run_loop(cluster);
     uv_loop_close(&cluster->loop);
     if (cluster->journal != NULL)
-        close_journal(cluster);
+        journal_close(cluster->journal);
     cluster_note_close(&cluster->note);
     buf_close(&cluster->frame);
     buf_close(&cluster->assembly.data);

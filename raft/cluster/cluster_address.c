@@ -12,7 +12,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/format.h"
 #include "base/log.h"
 #include "raft/cluster/cluster_private.h"
 
@@ -55,7 +54,7 @@ static void ask_peers(struct cluster *cluster, const char *node_id)
     struct buf frame = BUF_INIT;
     buf_put_block(&frame, node_id, strlen(node_id));
     for (unsigned i = 0; i < cluster->n_peers; i++)
-        if (cluster->peers[i].is_member && cluster->peers[i].traits.format >= FORMAT_2_2)
+        if (cluster->peers[i].is_member && cluster->peers[i].id != 0)
             cluster_frame_send(cluster, cluster->peers[i].id, FRAME_ADDRESS_WANTED, frame.data, frame.len);
     buf_close(&frame);
 }

@@ -11,7 +11,7 @@
  * provided it is still a majority when nodes that copied their state from each other count once (cluster_source.c).
  *
  * FRAME_DIGEST_ASK: round u64 ‖ index u64 ‖ first key 32 ‖ bytes u32 ‖ the last unanimous round u64.
- * FRAME_DIGEST: round u64 ‖ digest 32 ‖ source u64. Version 2.1.0 neither sends nor reads the last field of these two.
+ * FRAME_DIGEST: round u64 ‖ digest 32 ‖ source u64.
  * FRAME_DIGEST_DIFFERS: round u64 ‖ whether a majority has another digest u8; if not, there is no majority.
  */
 #include <stdio.h>
@@ -226,8 +226,9 @@ void cluster_digest_answered(struct cluster *cluster, uint64_t from, struct read
 {
     uint64_t number = reader_u64(reader);
     const unsigned char *digest = reader_bytes(reader, STORE_DIGEST_SIZE);
+    uint64_t source = reader_u64(reader);
     if (!reader->failed)
-        take_answer(cluster, from, number, digest, reader_u64(reader));
+        take_answer(cluster, from, number, digest, source);
 }
 
 /* ---- Each node reads its slice ---- */
@@ -290,12 +291,13 @@ void cluster_digest_asked(struct cluster *cluster, uint64_t from, struct reader 
     slice.index = reader_u64(reader);
     const unsigned char *key = reader_bytes(reader, STORE_KEY_SIZE);
     slice.bytes = reader_u32(reader);
+    uint64_t unanimous = reader_u64(reader);
     driver_standing(cluster->driver, &standing);
     if (reader->failed || from != standing.leader || from == cluster->id || slice.bytes > SLICE_BYTES_MAX ||
         cluster_is_damaged(cluster))
         return;
     memcpy(slice.from, key, sizeof slice.from);
-    read_slice(cluster, &slice, reader_u64(reader));
+    read_slice(cluster, &slice, unanimous);
 }
 
 /* ---- The leader starts a round ---- */

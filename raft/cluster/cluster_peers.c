@@ -4,9 +4,9 @@
  * node that joins and was not told who the members are. FRAME_STATUS: number u64 ‖ traits u8 ‖ ms that it is sealed, or
  * unsealed, u64 ‖ cluster address block ‖ API address block ‖ the program's version block ‖ its wall clock u64 ‖
  * cluster time as it knows it u64, both in nanoseconds; 0 if it does not ‖ the newest form that it reads u8
- * (base/format.h) ‖ with TRAIT_COMPARES, how large a state its disk could take u64 ‖ since version 2.2, the index u64
- * and term u64 of its last committed entry ‖ since version 2.3, whether it is receiving a state u8 ‖ since version
- * 2.4, whether it has HANDICAP_LOW_DISK u8 ‖ since version 2.5, whether it has HANDICAP_STUCK u8.
+ * (base/format.h) ‖ how large a state its disk could take u64 ‖ the index u64 and term u64 of its last committed entry
+ * ‖ whether it is receiving a state u8 ‖ whether it has HANDICAP_LOW_DISK u8, and HANDICAP_STUCK u8. Up to the form,
+ * the status of every release is the same.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -53,8 +53,8 @@ struct cluster_peer *cluster_peer_make(struct cluster *cluster, const char *node
 
 bool cluster_peer_has_sound_state(const struct cluster_peer *peer)
 {
-    return peer->is_member && peer->compares && !(peer->traits.handicaps & HANDICAP_DAMAGED) &&
-           cluster_now() < peer->heard + CLUSTER_SILENT_MS;
+    return peer->is_member && peer->traits.format >= FORMAT_OLDEST_PEER &&
+           !(peer->traits.handicaps & HANDICAP_DAMAGED) && cluster_now() < peer->heard + CLUSTER_SILENT_MS;
 }
 
 bool cluster_peer_is_too_old(const struct cluster_peer *peer)
@@ -157,7 +157,7 @@ static void forget_strangers(struct cluster *cluster)
 
 /* ---- Status frames ---- */
 
-#define TRAIT_COMPARES 32
+#define TRAIT_ALWAYS 32 /* 2.6.0 reads the fields behind the form only if it is set */
 
 static const struct {
     uint8_t trait;
@@ -167,8 +167,8 @@ static const struct {
 
 static uint8_t traits_of(unsigned handicaps)
 {
-    uint8_t traits = TRAIT_COMPARES;
-    if (handicaps & (HANDICAP_STUCK | HANDICAP_DAMAGED)) /* older versions know neither, but avoid a hindered node */
+    uint8_t traits = TRAIT_ALWAYS;
+    if (handicaps & (HANDICAP_STUCK | HANDICAP_DAMAGED)) /* peers avoid it as they do any hindered node */
         handicaps |= HANDICAP_HINDERED;
     for (size_t i = 0; i < sizeof trait_bits / sizeof trait_bits[0]; i++)
         traits |= handicaps & trait_bits[i].handicap ? trait_bits[i].trait : 0;
@@ -242,24 +242,14 @@ static int64_t get_time(struct reader *reader)
     return (int64_t)ns;
 }
 
-static struct position get_committed(struct reader *reader)
+static void read_status_end(struct reader *reader, struct cluster_peer *told)
 {
-    if (reader->end - reader->at < 16)
-        return (struct position){0};
-    uint64_t index = reader_u64(reader);
-    return (struct position){index, reader_u64(reader)};
-}
-
-/* An older version says at most how much room it has. Whether that is low depends on the size of its disk. */
-static void read_low_disk(struct reader *reader, struct cluster_peer *told)
-{
-    struct cluster_marks highest;
-    cluster_disk_marks(UINT64_MAX, &highest);
-    told->traits.ignores_low_disk = reader->at == reader->end;
-    if (told->traits.ignores_low_disk)
-        told->traits.may_have_low_disk = !told->compares || told->room < highest.low;
-    else if (reader_u8(reader) != 0)
-        told->traits.handicaps |= HANDICAP_LOW_DISK;
+    told->room = reader_u64(reader);
+    told->committed.index = reader_u64(reader);
+    told->committed.term = reader_u64(reader);
+    told->is_receiving = reader_u8(reader) != 0;
+    told->traits.handicaps |= reader_u8(reader) != 0 ? HANDICAP_LOW_DISK : 0;
+    told->traits.handicaps |= reader_u8(reader) != 0 ? HANDICAP_STUCK : 0;
 }
 
 /* What a status says, into `told`, which begins as what was known of the peer. */
@@ -271,7 +261,6 @@ static int read_status(const void *payload, size_t len, struct cluster_peer *tol
     uint8_t traits = reader_u8(&reader);
     uint64_t sealed_for = reader_u64(&reader);
     told->traits = (struct driver_traits){.handicaps = handicaps_of(traits)};
-    told->compares = (traits & TRAIT_COMPARES) != 0;
     told->heard = cluster_now();
     told->sealed_since = sealed_for < told->heard ? told->heard - sealed_for : 1;
     bool has_texts = cluster_frame_text(&reader, told->addr, sizeof told->addr) &&
@@ -283,15 +272,11 @@ static int read_status(const void *payload, size_t len, struct cluster_peer *tol
     told->knows_time = time_ns != 0;
     told->time_ns = time_ns - clock_boot_ns();
     told->traits.format = reader_u8(&reader);
-    told->room = told->compares ? reader_u64(&reader) : UINT64_MAX;
-    told->committed = get_committed(&reader);
-    told->is_receiving = reader.at < reader.end && reader_u8(&reader) != 0;
-    read_low_disk(&reader, told);
-    if (reader.at < reader.end && reader_u8(&reader) != 0)
-        told->traits.handicaps |= HANDICAP_STUCK;
+    if (!cluster_peer_is_too_old(told))
+        read_status_end(&reader, told);
     told->hint[0] = '\0';
     /* What follows was added by a version that is newer. */
-    if (!has_texts || reader.failed || told->id == 0)
+    if (!has_texts || reader.failed || told->id == 0 || told->traits.format == 0)
         return ERR_CORRUPT;
     return member_make(told->node_id, told->addr, false, &member, NULL);
 }

@@ -119,8 +119,7 @@ struct cluster_peer {
     int64_t time_ns;       /* is ahead of our clock_boot_ns() by so much */
     struct call *adding;   /* waits to learn its number */
     bool answered;         /* since then */
-    bool compares;         /* its version compares and repairs states */
-    uint64_t room;         /* bytes of a state that its disk could take; UINT64_MAX if it does not say */
+    uint64_t room;         /* bytes of a state that its disk could take; UINT64_MAX until it said */
     unsigned failed_sends; /* of the state to it, in a row */
     uint64_t send_at;      /* the next attempt waits until then */
     uint64_t room_complain_at;
@@ -396,7 +395,7 @@ void cluster_peers_tick(struct cluster *cluster);
 void cluster_peers_tell(struct cluster *cluster);
 struct cluster_peer *cluster_peer_by_node(struct cluster *cluster, const char *node_id);
 struct cluster_peer *cluster_peer_make(struct cluster *cluster, const char *node_id);
-/* Whether it is a member that is there, compares and repairs states, and is not damaged. */
+/* Whether it is a member that is there, and is not damaged. */
 bool cluster_peer_has_sound_state(const struct cluster_peer *peer);
 /* The node that bears a number, or NULL. */
 const char *cluster_node_of(struct cluster *cluster, uint64_t id);

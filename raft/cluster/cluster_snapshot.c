@@ -234,7 +234,7 @@ int cluster_snapshot_chunk(void *ctx, void *sink, const void *chunk, size_t len)
 {
     struct cluster *cluster = ctx;
     struct err err = {0};
-    /* A sender of an older version does not know how much room there is, and others may have taken it since. */
+    /* The sender knew how much room there was, but others may have taken it since. */
     int rc = cluster_disk_spare(cluster) < len
                  ? err_set(&err, ERR_NOSPACE, "there is not enough disk space for a second copy of the state")
                  : store_import_chunk(((struct sink *)sink)->import, chunk, len, &err);

@@ -135,9 +135,6 @@ struct driver_options {
     /* What of the log is kept for peers that lag, beyond what is needed anyway. Without peers, less. */
     uint64_t keep_entries;
     uint64_t keep_bytes;
-#ifdef COFFER_SIMULATION
-    unsigned without; /* the RULE_ bits that this node lacks, like an earlier release */
-#endif
 };
 
 /* What is on disk when a node starts, and what was applied of it. */
@@ -186,10 +183,8 @@ void driver_installed(struct driver *driver);
 void driver_snapshot_sent(struct driver *driver, uint64_t to, bool is_delivered);
 /* What a peer said of itself. */
 struct driver_traits {
-    unsigned handicaps;     /* fitness.h */
-    bool ignores_low_disk;  /* before 2.4: it neither reports HANDICAP_LOW_DISK, nor sees this node's */
-    bool may_have_low_disk; /* and has not shown in another way that it has room */
-    uint8_t format;         /* the newest that it reads (base/format.h); 0 until it said */
+    unsigned handicaps; /* fitness.h */
+    uint8_t format;     /* the newest that it reads (base/format.h); 0 until it said */
 };
 void driver_peer_told(struct driver *driver, uint64_t peer, const struct driver_traits *traits);
 /* For a node's status, and from a peer's (driver_witness.c). Index 0: it is not known. */

@@ -98,7 +98,7 @@ static bool has_listened(struct driver *driver)
     if (now > driver->listened_at + timeout)
         driver->listening_since = now;
     driver->listened_at = now;
-    return !KEEPS_RULE(driver, RULE_LAST_CALL) || now >= driver->listening_since + LAST_CALL_TIMEOUTS * timeout;
+    return now >= driver->listening_since + LAST_CALL_TIMEOUTS * timeout;
 }
 
 /* A removal is never left pending, because the member may be back by the time it can be made. */
@@ -107,8 +107,7 @@ static bool may_remove(struct driver *driver, const struct raft_server *server, 
     struct obstacle obstacle = {"removal", server->id, "a new voter, because of min_quorum"};
     bool is_spare =
         server->role != RAFT_VOTER || configuration_voters(&driver->raft.configuration) > driver->autopilot.min_quorum;
-    if (is_spare && (!KEEPS_RULE(driver, RULE_LAST_CALL) ||
-                     driver_may_remove(driver, server->id, obstacle.waits_for, sizeof obstacle.waits_for)))
+    if (is_spare && driver_may_remove(driver, server->id, obstacle.waits_for, sizeof obstacle.waits_for))
         return true;
     if (ret_obstacle->change == NULL)
         *ret_obstacle = obstacle;

@@ -90,7 +90,7 @@ unsigned driver_ballot_patience(const struct driver *driver)
 /* R4. A node that was elected since its start knows that the leases of all earlier leaders are over. */
 static bool may_have_promised(const struct driver *driver)
 {
-    bool was_elected = driver->led_by == driver->raft.id && KEEPS_RULE(driver, RULE_HAND_OVER);
+    bool was_elected = driver->led_by == driver->raft.id;
     return !was_elected && driver_now(driver) < driver->started + driver->options.election_ms;
 }
 

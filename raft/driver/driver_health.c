@@ -74,7 +74,7 @@ void driver_health_share(struct driver *driver)
 {
     const struct raft_configuration *members = &driver->raft.configuration;
     struct buf frame = BUF_INIT;
-    if (driver_now(driver) < driver->counted_at + SHARE_MS || !KEEPS_RULE(driver, RULE_HEALTH))
+    if (driver_now(driver) < driver->counted_at + SHARE_MS)
         return;
     buf_put_u64(&frame, driver->raft.current_term);
     for (unsigned i = 0; i < members->n; i++)
@@ -90,8 +90,7 @@ void driver_health_told(struct driver *driver, uint64_t from, const void *payloa
 {
     struct reader reader = reader_of(payload, len);
     uint64_t term = reader_u64(&reader);
-    if (reader.failed || term != driver->raft.current_term || !driver_follows(driver, from) ||
-        !KEEPS_RULE(driver, RULE_HEALTH))
+    if (reader.failed || term != driver->raft.current_term || !driver_follows(driver, from))
         return;
     while (reader.end - reader.at >= ROW_SIZE) {
         uint64_t id = reader_u64(&reader), silent_ms = reader_u64(&reader), stable_ms = reader_u64(&reader);
@@ -102,10 +101,7 @@ void driver_health_told(struct driver *driver, uint64_t from, const void *payloa
     }
 }
 
-/*
- * A follower resets a peer's silence count when it hears from that peer, because a leader of an older version would
- * never report that the peer is back.
- */
+/* A follower resets a peer's silence count when it hears from that peer, which may be before the leader reports it. */
 void driver_health_heard(const struct driver *driver, struct peer *peer)
 {
     if (driver->raft.state != RAFT_LEADER)

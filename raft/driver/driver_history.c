@@ -6,7 +6,7 @@
  *
  * Usually the terms in any AppendEntries reveal it. But the second history reuses terms and indexes, so two different
  * entries may have the same term and index. Therefore a follower also asks each new leader to compare the entries that
- * it already had and that Raft assumes to match. A leader of an older version does not answer.
+ * it already had and that Raft assumes to match.
  *
  * A node that starts with entries of a later term than the leader's would depose the leader, win the election, and
  * overwrite the other history. So it sends FRAME_AHEAD instead of rejecting that leader. If there is only one history,

@@ -164,23 +164,10 @@ static unsigned own_handicaps(const struct driver *driver, bool is_slow)
            (driver->damaged ? HANDICAP_DAMAGED : 0);
 }
 
-/*
- * A release that ignores low disks counts as low as this node where a hand-over would be in vain: it would hand back
- * for a plugin that it lacks, or it has just handed over and may have no more room.
- */
-static unsigned rank_of(struct driver *driver, uint64_t id)
-{
-    const struct driver_traits *traits = &driver_peer(driver, id)->traits;
-    bool is_in_vain = (traits->ignores_low_disk && (traits->handicaps & ~driver->handicaps & HANDICAP_PLUGIN)) ||
-                      (traits->may_have_low_disk && id == driver->handed_by);
-    return traits->handicaps | (is_in_vain ? driver->handicaps & HANDICAP_LOW_DISK : 0);
-}
-
 /* A successor that is less fit than this node, as the successor sees it, would hand the leadership straight back. */
 static unsigned worst_rank_allowed(const struct driver *driver)
 {
-    return KEEPS_RULE(driver, RULE_HAND_OVER) ? MIN(own_handicaps(driver, driver_is_slow(driver)), ANY_SUCCESSOR)
-                                              : ANY_SUCCESSOR;
+    return MIN(own_handicaps(driver, driver_is_slow(driver)), ANY_SUCCESSOR);
 }
 
 static const char *shortfall_of(struct driver *driver, uint64_t id)
@@ -204,10 +191,7 @@ static bool is_passed_over(struct driver *driver, uint64_t id)
            driver_match(driver, id) < driver->raft.commit_index;
 }
 
-/*
- * A non_leader gets the leadership only from a sealed node. Up to version 2.3 it ignores the offer, and each attempt
- * would hold up the writes of a leader that still serves.
- */
+/* A non_leader gets the leadership only from a sealed node, which cannot serve at all. */
 static bool may_be_offered(const struct driver *driver, const struct driver_traits *traits)
 {
     return !(traits->handicaps & HANDICAP_NON_LEADER) ||
@@ -215,8 +199,8 @@ static bool may_be_offered(const struct driver *driver, const struct driver_trai
 }
 
 /*
- * The voter that may lead, is there and fittest, no less than told; of equals, one that surely has room, rather not
- * the one that has just handed over, and the one with most of the log. 0 for none.
+ * The voter that may lead, is there and fittest, no less than told; of equals, rather not the one that has just
+ * handed over, and the one with most of the log. 0 for none.
  */
 static uint64_t best_successor(struct driver *driver, unsigned worst_rank, bool is_automatic)
 {
@@ -228,11 +212,11 @@ static uint64_t best_successor(struct driver *driver, unsigned worst_rank, bool 
         if (id == driver->raft.id || configuration->servers[i].role != RAFT_VOTER || !driver_is_online(driver, id))
             continue;
         const struct driver_traits *traits = &driver_peer(driver, id)->traits;
-        unsigned unfit = rank_of(driver, id);
+        unsigned unfit = traits->handicaps;
         uint64_t match = driver_match(driver, id);
         if (!may_be_offered(driver, traits) || unfit > worst_rank || (is_automatic && is_passed_over(driver, id)))
             continue;
-        unfit = 4 * unfit + 2 * traits->may_have_low_disk + (id == driver->handed_by);
+        unfit = 2 * unfit + (id == driver->handed_by);
         if (best == 0 || unfit < best_unfit || (unfit == best_unfit && match > best_match)) {
             best = id;
             best_match = match;
@@ -261,7 +245,7 @@ static int check_successor(struct driver *driver, uint64_t to, struct err *err)
         return err_set(err, ERR_INVALID, "that node is configured not to lead (non_leader)");
     if (traits->handicaps & ~driver->handicaps & HANDICAP_SEALED)
         return err_set(err, ERR_INVALID, "that node is sealed: it could not serve");
-    if (rank_of(driver, to) > worst_rank_allowed(driver))
+    if (traits->handicaps > worst_rank_allowed(driver))
         return err_set(err, ERR_UNAVAILABLE, "that node %s", shortfall_of(driver, to));
     return OK;
 }

@@ -59,14 +59,13 @@ static const struct raft_server *who_is_missed(struct driver *driver, const stru
 {
     const struct raft_server *missed = NULL;
     unsigned aware = 0, voters = configuration_voters(next);
-    bool needs_all = !KEEPS_RULE(driver, RULE_REPLACE) && voters > configuration_voters(&driver->raft.configuration);
     for (unsigned i = 0; i < next->n; i++) {
         const struct raft_server *server = &next->servers[i];
         if (server->role != RAFT_VOTER)
             continue;
         if (is_aware(driver, server->id))
             aware++;
-        else if (needs_all || !is_voter_now(driver, server->id))
+        else if (!is_voter_now(driver, server->id))
             return server;
         else
             missed = server;

@@ -23,7 +23,7 @@ static uint64_t grace_ms(const struct driver *driver)
 static void note_pause(struct driver *driver, uint64_t since)
 {
     uint64_t now = driver_now(driver), pause = now - since, timeout = driver->options.election_ms;
-    if (since == 0 || pause < timeout || pause > timeout + GRACE_MAX_MS || !KEEPS_RULE(driver, RULE_PATIENCE))
+    if (since == 0 || pause < timeout || pause > timeout + GRACE_MAX_MS)
         return;
     uint64_t wanted = 2 * pause < GRACE_MAX_MS ? 2 * pause : GRACE_MAX_MS;
     if (wanted > grace_ms(driver)) {
@@ -86,8 +86,7 @@ static bool is_linked_to_majority(struct driver *driver)
 static bool waits_for_majority(struct driver *driver, uint64_t now)
 {
     uint64_t due = driver->raft.election_timer_start + driver->options.election_ms;
-    return now >= due && now < due + QUORUM_GRACE_MS + grace_ms(driver) && KEEPS_RULE(driver, RULE_PATIENCE) &&
-           is_linked_to_majority(driver);
+    return now >= due && now < due + QUORUM_GRACE_MS + grace_ms(driver) && is_linked_to_majority(driver);
 }
 
 /*

@@ -20,21 +20,6 @@
 
 #define DRIVER_PEERS_MAX (2 * CLUSTER_MEMBERS_MAX)
 
-/* The simulation runs nodes that act like earlier releases: they lack these rules. A server has them all. */
-#ifdef COFFER_SIMULATION
-#define KEEPS_RULE(driver, bit) (((driver)->options.without & (bit)) == 0)
-#else
-#define KEEPS_RULE(driver, bit) true
-#endif
-#define RULE_REPLACE      (1u << 0) /* a voter that is down does not hold up a promotion */
-#define RULE_WITNESS      (1u << 1) /* no candidate is elected that lacks what a voter reports as committed */
-#define RULE_LAST_CALL    (1u << 2) /* a member that seems dead gets time to answer before it is removed */
-#define RULE_SEND_ONCE    (1u << 3) /* a peer that is installing a snapshot gets no second one */
-#define RULE_PATIENCE     (1u << 4) /* silence on an open connection gets more time */
-#define RULE_HEALTH       (1u << 5) /* a new leader goes on counting a member's silence */
-#define RULE_OLD_SNAPSHOT (1u << 6) /* a snapshot from a former leader is installed */
-#define RULE_HAND_OVER    (1u << 7) /* a successor is as fit as its leader, and gets its vote at once */
-
 struct peer {
     uint64_t id;
     uint64_t heard;          /* when a frame of it last came; 0 for never */

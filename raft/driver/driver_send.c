@@ -115,7 +115,7 @@ static void send_vote_result(struct driver *driver, const struct raft_message *m
 static void send_snapshot(struct driver *driver, const struct raft_message *message)
 {
     struct peer *peer = driver_peer(driver, message->server_id);
-    if (peer->snapshot_running || (!peer->has_refused && KEEPS_RULE(driver, RULE_SEND_ONCE)))
+    if (peer->snapshot_running || !peer->has_refused)
         return;
     peer->snapshot_running = true;
     driver->ops->send_snapshot(driver->ctx, peer->id, driver->raft.current_term);

@@ -259,7 +259,7 @@ static void credit_to_leader(const struct driver *driver, struct raft_message *m
 {
     const struct raft *raft = &driver->raft;
     if (raft->state != RAFT_FOLLOWER || raft->follower_state.current_leader.id == 0 ||
-        message->install_snapshot.term >= raft->current_term || !KEEPS_RULE(driver, RULE_OLD_SNAPSHOT))
+        message->install_snapshot.term >= raft->current_term)
         return;
     message->server_id = raft->follower_state.current_leader.id;
     message->install_snapshot.term = raft->current_term;

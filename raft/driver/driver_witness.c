@@ -66,8 +66,6 @@ static bool voter_objects(struct driver *driver, const struct peer *voter, uint6
 static bool may_be_elected(struct driver *driver, uint64_t candidate, struct position last)
 {
     const struct raft_configuration *lists[2];
-    if (!KEEPS_RULE(driver, RULE_WITNESS))
-        return true;
     driver_lists(driver, lists);
     for (unsigned i = 0; i < lists[0]->n; i++) {
         const struct raft_server *server = &lists[0]->servers[i];

@@ -6,9 +6,9 @@
  * node that lost its disk is another server, though it bears the same node id. (If it were the same, it would get from
  * the others a log that begins with the days in which it voted, and could elect itself by those.) The address carries
  * what we need to know of a member: "<node id> <cluster address>", " nonvoter" behind it for one that is never to vote,
- * and " key=<its key>" (identity.h). Who has the name of a member and not its key is none. Keys stand there once all
- * members read the second form (base/format.h). A configuration's bytes come from peers and from the disk: libraft's
- * own decoder trusts them, so every one is checked here first.
+ * and " key=<its key>" (identity.h). Who has the name of a member and not its key is none. A cluster's first member,
+ * and those in the data of 2.0.0, have no key until the leader adds it. A configuration's bytes come from peers and
+ * from the disk: libraft's own decoder trusts them, so every one is checked here first.
  */
 #ifndef COFFER_RAFT_MEMBER_H
 #define COFFER_RAFT_MEMBER_H

@@ -58,11 +58,6 @@ const char *journal_damage(const struct journal *journal);
 /* Replaces whatever is there by this vote and an empty log, whose next entry will be `first`. */
 int journal_replace(const char *dir, const struct journal_vote *vote, uint64_t first, struct err *err) MUST_CHECK;
 void journal_close(struct journal *journal);
-/*
- * Before it is closed, when nothing else uses it any more: leaves the log as programs of the first form read it. After
- * an error it is as it was.
- */
-int journal_give_back(struct journal *journal, struct err *err) MUST_CHECK;
 /* Where it begins, and the index behind its last entry. The writer's thread only. */
 void journal_bounds(const struct journal *journal, uint64_t *ret_first, uint64_t *ret_next);
 /*

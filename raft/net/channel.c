@@ -79,7 +79,7 @@ static int prove(struct channel *channel, const char *identity_dir, struct err *
     if (rc != OK)
         return rc;
     addr_tune(channel->stream.fd, STALLED_MS);
-    rc = stream_handshake(&channel->stream, context, NET_ALPN_MUX NET_ALPN_CALL, HANDSHAKE_MS, err);
+    rc = stream_handshake(&channel->stream, context, NET_ALPN_CALL, HANDSHAKE_MS, err);
     SSL_CTX_free(context);
     if (rc == OK)
         rc = identity_peer(channel->stream.tls.ssl, named, sizeof named, &channel->is_signed, err);
@@ -134,11 +134,6 @@ const char *channel_node_id(const struct channel *channel)
 bool channel_fits(const struct channel *channel, const char *key)
 {
     return key[0] == '\0' ? channel->is_signed : strcmp(channel->key, key) == 0;
-}
-
-bool channel_is_multiplexed(const struct channel *channel)
-{
-    return tls_speaks(&channel->stream.tls, NET_ALPN_MUX);
 }
 
 int channel_fd(const struct channel *channel)

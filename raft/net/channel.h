@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * channel.h — a connection of its own between two nodes: what one asks of another besides Raft. The same port and the
- * same mutual TLS as a link (ALPN "coffer-call/2" or "/1"). Once it is open, nothing blocks.
+ * same mutual TLS as a link (ALPN "coffer-call/2"). Once it is open, nothing blocks.
  *
  * A channel belongs to one thread at a time. Errors: ERR_TIMEOUT, ERR_UNAVAILABLE (ended), ERR_DENIED (TLS, or another
  * node than was meant).
@@ -33,8 +33,6 @@ const char *channel_node_id(const struct channel *channel);
 bool channel_fits(const struct channel *channel, const char *key);
 /* Whether that is a member now; cheap. */
 bool cluster_knows(struct cluster *cluster, const struct channel *channel);
-/* Whether both ends speak "coffer-call/2". */
-bool channel_is_multiplexed(const struct channel *channel);
 /* For an event loop to watch. */
 int channel_fd(const struct channel *channel);
 /* Reads from the socket once, and passes all plaintext to take(), whose error it returns. */

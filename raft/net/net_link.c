@@ -205,7 +205,7 @@ static int proven(struct link *link, struct err *err)
             link_close(link, err);
         return rc;
     }
-    if (link->accepted && (tls_speaks(&link->tls, NET_ALPN_MUX) || tls_speaks(&link->tls, NET_ALPN_CALL)))
+    if (link->accepted && tls_speaks(&link->tls, NET_ALPN_CALL))
         return give_channel(link, err);
     if (!tls_speaks(&link->tls, NET_ALPN_LINK))
         return err_set(err, ERR_DENIED, "it does not say what it wants to speak");

@@ -4,7 +4,7 @@
  *
  *   frame     length u32 (of the payload) ‖ type u8 ‖ payload
  *   link      ALPN "coffer-raft/1": a hello of each side, then frames of the driver, from dialler to listener only
- *   call      ALPN "coffer-call/2", before 2.2 "/1": bytes both ways, as the two ends agree (channel.h)
+ *   call      ALPN "coffer-call/2": bytes both ways, as the two ends agree (channel.h)
  *   snapshot  ALPN "coffer-snap/1": begin(header) chunk… end(count, bytes) from the dialler, then taken() back
  *
  * Numbers are big endian. Pure: no sockets, no loop. Everything that is read is hostile.
@@ -21,8 +21,7 @@
 /* As ALPN wants them: the length, then the name. */
 #define NET_ALPN_LINK     "\015coffer-raft/1"
 #define NET_ALPN_SNAPSHOT "\015coffer-snap/1"
-#define NET_ALPN_CALL     "\015coffer-call/1"
-#define NET_ALPN_MUX      "\015coffer-call/2"
+#define NET_ALPN_CALL     "\015coffer-call/2"
 
 #define NET_VERSION  1
 #define NET_ADDR_MAX 264 /* an address with its terminator */
@@ -32,7 +31,7 @@
 #define FRAME_SNAPSHOT_MAX (1u << 20)
 
 #define FRAME_HELLO 0 /* known by its place, the first of a link: types of the driver's may be 0 too */
-/* Empty, in place of the hello of a listener that then closes the connection. Older versions see only a failed link. */
+/* Empty, in place of the hello of a listener that then closes the connection. */
 #define FRAME_NOT_MEMBER 1
 enum { FRAME_SNAPSHOT_BEGIN = 1, FRAME_SNAPSHOT_CHUNK, FRAME_SNAPSHOT_END, FRAME_SNAPSHOT_TAKEN };
 

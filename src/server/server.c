@@ -380,8 +380,8 @@ static int start(struct server *server, struct err *err)
 }
 
 /*
- * A sealed node may be in a call to its seal, or to whom it joins, that hangs: it does not wait long for that, unless
- * its log has to be converted for an older version. The closing of files is never cut off.
+ * A sealed node may be in a call to its seal, or to whom it joins, that hangs: it does not wait long for that. The
+ * closing of files is never cut off.
  */
 static void close_core(struct server *server)
 {
@@ -390,7 +390,7 @@ static void close_core(struct server *server)
         plugin_host_close();
         return;
     }
-    struct watch watch = {.leave = leave, .arg = server, .most_ms = core_must_close_files(core) ? 0 : CLOSE_SEALED_MS};
+    struct watch watch = {.leave = leave, .arg = server, .most_ms = CLOSE_SEALED_MS};
     bool is_sealed = core_standing(core) < CORE_STANDBY;
     if (is_sealed)
         watch_begin(&watch);

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The versions under test: the working tree, and the releases that are upgraded. Their builds are kept between runs."""
+"""The versions under test: the working tree, and the release that is upgraded. Their builds are kept between runs."""
 import pathlib
 import re
 import subprocess
@@ -7,7 +7,6 @@ import subprocess
 from lib import released, settings
 
 FOLDER = settings.TOP / "build/aws-packages"
-FIRST_COMMIT = "30cebe31"  # the first release with the module
 
 
 class Version:
@@ -33,14 +32,13 @@ class Version:
 
 
 CURRENT = Version("current", settings.TOP)
-FIRST, LAST = (Version(commit, FOLDER / f"{commit}-source") for commit in (FIRST_COMMIT, released.RELEASES[-1]))
+LAST = Version(released.PREVIOUS, FOLDER / f"{released.PREVIOUS}-source")
 
 
 def build_all() -> None:
-    for release in (FIRST, LAST):
-        if not any(release.folder.glob("*.deb")):
-            release.source.mkdir(parents=True, exist_ok=True)
-            archive = subprocess.run(["git", "archive", release.folder.name], cwd=settings.TOP, capture_output=True, check=True).stdout
-            subprocess.run(["tar", "-x", "-C", release.source], input=archive, check=True)
-            release.build()
+    if not any(LAST.folder.glob("*.deb")):
+        LAST.source.mkdir(parents=True, exist_ok=True)
+        archive = subprocess.run(["git", "archive", released.PREVIOUS], cwd=settings.TOP, capture_output=True, check=True).stdout
+        subprocess.run(["tar", "-x", "-C", LAST.source], input=archive, check=True)
+        LAST.build()
     CURRENT.build()

@@ -26,13 +26,13 @@ from aws.machine import CGROUP, IMAGE
 from aws.operations import Operations
 from aws.scene import Scene
 from aws.story import Story
-from aws.upgrade import Upgrade, UpgradeOfFirst
+from aws.upgrade import Upgrade
 
 from aws import mirror, network, packages
 from lib import conda, databases, settings
 
 FOLDER = settings.TOP / "build/aws-test"
-STORIES = {"page": Story, "operations": Operations, "upgrade": Upgrade, "upgrade-first": UpgradeOfFirst}
+STORIES = {"page": Story, "operations": Operations, "upgrade": Upgrade}
 # The shell stays as PID 1: it reaps orphans, and all processes end with it.
 ISOLATE = """mount -t tmpfs tmpfs /run; mount -t cgroup2 cgroup2 /sys/fs/cgroup || test -e /sys/fs/cgroup/cgroup.procs
              touch /run/hosts; mount --bind /run/hosts /etc/hosts; "$@"; exit"""
@@ -45,7 +45,7 @@ def prepare(builds: bool) -> None:
     subprocess.run(["sh", settings.TOP / "tests/aws/image.sh", IMAGE.parent], check=True)
     if builds:
         packages.build_all()
-        mirror.fill([version.package() for version in (packages.FIRST, packages.LAST, packages.CURRENT)])
+        mirror.fill([version.package() for version in (packages.LAST, packages.CURRENT)])
 
 
 def run_isolated(name: str) -> int:

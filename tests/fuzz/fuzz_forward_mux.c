@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Fuzzes both ends of a forwarding connection, in both wire forms. A message must be delivered at most once, with
- * exactly the length that its head announces. The first byte selects the end, the form and the size of the reads.
+ * Fuzzes both ends of a forwarding connection. A message must be delivered at most once, with
+ * exactly the length that its head announces. The first byte selects the end and the size of the reads.
  */
 #include <assert.h>
 #include <stdlib.h>
@@ -104,9 +104,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     if (size == 0)
         return 0;
-    bool is_serial = data[0] & 1, is_standby = data[0] & 2;
-    mux_init(&mux, is_serial, is_standby ? &standby : &active, NULL);
-    for (int n = is_serial ? 1 : 4; is_standby && n > 0; n--)
+    bool is_standby = data[0] & 2;
+    mux_init(&mux, is_standby ? &standby : &active, NULL);
+    for (int n = 4; is_standby && n > 0; n--)
         send_message(open_call(NULL, mux_next_id(&mux)));
     feed_mux(data + 1, size - 1, (size_t)(data[0] >> 2) + 1);
     mux_close(&mux);

@@ -17,7 +17,7 @@ from lib.process import Process
 
 HOST = "10.88.0.1"
 NOT_READY_AFTER_S = 15  # for a lost machine; Kubernetes' default is 50
-EARLIER = {"2.3.0": "0533ff59"}  # image tags that contain a released program, with its commit
+EARLIER = {released.VERSIONS[released.PREVIOUS]: released.PREVIOUS}  # image tags that contain a released program, with its commit
 
 
 class Machines(Kubernetes):

@@ -27,7 +27,7 @@ import yaml
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 
-from machines import EARLIER, HOST, NOT_READY_AFTER_S, Machines
+from machines import HOST, NOT_READY_AFTER_S, Machines
 from monitoring import Prometheus, define_resources
 from shop import Application
 
@@ -35,13 +35,12 @@ from lib import conda, helm, released, settings
 from lib.moto import OWN_USER, Moto
 from lib.process import wait_for
 
-OLD = EARLIER["2.3.0"]
 STILL_AFTER_S = 120  # a former leader forwards for 90 s, even without request_forwarding
 WAIT_S = 180
 
 
-def from_2_3(path: str) -> str:
-    return subprocess.run(["git", "show", f"{OLD}:{path}"], cwd=settings.TOP, capture_output=True, text=True, check=True).stdout
+def from_previous_release(path: str) -> str:
+    return subprocess.run(["git", "show", f"{released.PREVIOUS}:{path}"], cwd=settings.TOP, capture_output=True, text=True, check=True).stdout
 
 
 class Trial:
@@ -120,14 +119,15 @@ class Trial:
         self.install(self.values)
         self.open_shop()
 
-    def set_up_2_3_and_upgrade(self) -> None:
-        self.shell(re.findall(r"```sh\n(.*?)```", from_2_3("docs/operating/kubernetes.md"), re.DOTALL)[0])
-        (self.work / "old.yaml").write_text(from_2_3(f"deploy/kubernetes/{self.kind}.yaml"))
+    def set_up_previous_release_and_upgrade(self) -> None:
+        keys, certificate, *_ = re.findall(r"```sh\n(.*?)```", from_previous_release("docs/operating/kubernetes.md"), re.DOTALL)
+        self.shell(keys + certificate)
+        (self.work / "old.yaml").write_text(from_previous_release(f"deploy/kubernetes/{self.kind}.yaml"))
         self.install(self.work / "old.yaml")
         self.open_shop()
         self.upgrade()
         for pod in sorted(self.pods(), key=lambda pod: pod["metadata"]["labels"][f"{self.kind}-active"]):
-            with self.event(f"After helm upgrade from 2.3.0, {pod['metadata']['name']} is deleted", outage_max_s=15, still_after_s=5):
+            with self.event(f"After helm upgrade, {pod['metadata']['name']} is deleted", outage_max_s=15, still_after_s=5):
                 self.shell(f"kubectl delete pod {pod['metadata']['name']}")
                 self.wait_healthy()
         self.renew_certificate()
@@ -220,7 +220,7 @@ def run_inside(options: argparse.Namespace, folder: pathlib.Path, unshare_pid: i
     if options.keep:
         keep(cluster, unshare_pid)
     trial = Trial(cluster, options.charts[0].resolve(), options.values and options.values.resolve())
-    trial.set_up_2_3_and_upgrade() if options.upgrade else trial.set_up()
+    trial.set_up_previous_release_and_upgrade() if options.upgrade else trial.set_up()
     trial.go_through_events()
     return int(trial.has_failed)
 
@@ -239,7 +239,7 @@ def run_in_namespaces(arguments: list[str]) -> bool:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("charts", nargs="*", type=pathlib.Path, metavar="CHART", help="a folder, as from helm pull --untar")
-    parser.add_argument("--upgrade", action="store_true", help="begin with the program, the values and the certificate of 2.3.0")
+    parser.add_argument("--upgrade", action="store_true", help="begin with the program, the values and the certificate of the previous release")
     parser.add_argument("--values", type=pathlib.Path, help="in the place of those in deploy/kubernetes")
     parser.add_argument("--keep", action="store_true", help="only start an empty cluster, to try things by hand")
     parser.add_argument("--inside", nargs=2, help=argparse.SUPPRESS)
@@ -251,7 +251,7 @@ def main() -> int:
     for name in "kubernetes", "charts":  # while there is a network
         conda.install(name)
     if options.upgrade:
-        released.binary(OLD)
+        released.binary(released.PREVIOUS)
     flags = ["--upgrade"] * options.upgrade + [f"--values={options.values}"] * bool(options.values)
     passed = [run_in_namespaces([str(chart), *flags]) for chart in options.charts] or [run_in_namespaces(["--keep"])]
     return int(not all(passed))

@@ -267,10 +267,8 @@ void sim_disk_crash(struct node *node);
 void sim_disk_wipe(struct node *node);
 
 /* ---- sim_node.c ---- */
-/* Whether the run is one of version 2.1, because a test depends on what its seed did there. */
+/* Whether the run leaves out later faults and trials, because a test depends on what its seed does without them. */
 bool sim_is_pinned(const struct world *world);
-/* Whether some nodes of this run behave like version 2.2. */
-bool sim_is_mixed(const struct world *world);
 void sim_node_start(struct node *node);
 void sim_node_crash(struct node *node);
 struct node *sim_node_by_id(struct world *world, uint64_t id);

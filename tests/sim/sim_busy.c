@@ -1,8 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * Trials with nodes that pause for longer than an election timeout. Older versions then hold an election, but must stay
- * safe.
- */
+/* Trials with nodes that pause for longer than an election timeout. */
 #include "sim.h"
 
 static void pause_for(struct node *node, uint64_t ms)
@@ -17,7 +14,7 @@ void sim_leader_is_busy(struct world *world, struct node *leader)
         pause_for(leader, 500);
         sim_trial_run(world, 2000, true);
     }
-    if (!sim_is_mixed(world) && world->stats.elections > before + 3)
+    if (world->stats.elections > before + 3)
         sim_fail(world, "short pauses of the leader cause %llu elections",
                  (unsigned long long)(world->stats.elections - before));
     if (leader != NULL)
@@ -32,7 +29,7 @@ void sim_majority_is_busy(struct world *world, struct node *leader)
         if (&world->nodes[i] != leader)
             pause_for(&world->nodes[i], 10000);
     sim_trial_run(world, 1500, true);
-    if (!sim_is_mixed(world) && !sim_node_leads(leader))
+    if (!sim_node_leads(leader))
         sim_fail(world, "node %u resigns after a short pause of its majority", leader->number);
     sim_trial_run(world, 6000, true);
     if (sim_node_leads(leader))

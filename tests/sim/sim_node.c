@@ -210,37 +210,10 @@ static const struct driver_ops ops = {
 
 /* ---- Its life ---- */
 
-/* The other bugs of the driver are planted by tests/mutation/planted/simulation.toml. */
-static unsigned rules_left_out(enum sim_bug bug)
-{
-    switch (bug) {
-    case BUG_PROMOTION_NEEDS_ALL:
-        return RULE_REPLACE;
-    case BUG_OLDER_DISKS_OUTVOTE:
-        return RULE_WITNESS;
-    case BUG_REMOVES_AT_ONCE:
-        return RULE_LAST_CALL;
-    case BUG_IMPATIENT:
-        return RULE_PATIENCE;
-    case BUG_FORGETS_SILENCE:
-        return RULE_HEALTH;
-    default:
-        return 0;
-    }
-}
-
-#define RULES_SINCE_2_3 (RULE_SEND_ONCE | RULE_PATIENCE | RULE_HEALTH | RULE_OLD_SNAPSHOT | RULE_HAND_OVER)
-#define RULES_SINCE_2_2 (RULE_REPLACE | RULE_WITNESS | RULE_LAST_CALL | RULES_SINCE_2_3)
-
 /* The seeds are those of CMakeLists.txt. */
 bool sim_is_pinned(const struct world *world)
 {
     return world->bug == BUG_NONE ? world->seed == 9444 || world->seed == 87601 : world->bug <= BUG_TRIMS_UNAPPLIED;
-}
-
-bool sim_is_mixed(const struct world *world)
-{
-    return world->seed % 11 < 3;
 }
 
 static void tell_members(struct node *node)
@@ -275,12 +248,7 @@ void sim_node_start(struct node *node)
                                      .seed = sim_random(world, UINT32_MAX),
                                      .keep_entries = world->keep_entries,
                                      .keep_bytes = 1u << 20,
-                                     .non_leader = node->non_leader,
-                                     .without = rules_left_out(world->bug)};
-    if (sim_is_pinned(world))
-        options.without |= RULES_SINCE_2_2;
-    else if (sim_is_mixed(world) && sim_random(world, 2) == 0)
-        options.without |= RULES_SINCE_2_3;
+                                     .non_leader = node->non_leader};
     node->life++;
     node->handicaps &= ~(unsigned)HANDICAP_STUCK;
     node->paused_until = node->busy_until = node->writing = 0;

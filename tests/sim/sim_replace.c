@@ -108,8 +108,7 @@ void sim_replaced_amid_elections(struct world *world, struct node *leader)
         if ((leader = sim_leader(world)) != NULL)
             (void)driver_transfer(leader->driver, 0, 0, NULL, NULL);
     }
-    if (!sim_is_mixed(world))
-        sim_fail(world, "elections keep node %u from replacing a dead voter", node->number);
+    sim_fail(world, "elections keep node %u from replacing a dead voter", node->number);
 }
 
 /* Time without a leader must not count as silence of the member that reconnects last. */

@@ -1,24 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* format.c — finds the newest data format that all nodes of a site can read, also if they run earlier releases. */
+/* format.c — finds the newest data format that all nodes of a site can read. */
 #include <string.h>
 
 #include "base/format.h"
 #include "cli/client/api.h"
 #include "cli/site/site.h"
 
-/* The first version with each format, the newest first. Earlier versions have no replication. */
-static const struct {
-    const char *version;
-    int format;
-} formats[] = {{"2.7", FORMAT_2_7}, {"2.6", FORMAT_2_6}, {"2.5", FORMAT_2_5}, {"2.2", FORMAT_2_2}};
-_Static_assert(FORMAT_NEWEST == FORMAT_2_7, "add the new format to the table");
-
+/* A server runs this release or the previous one, and only a new minor version brings a format. 0 for no version. */
 static int format_of_version(const char *version)
 {
-    for (size_t i = 0; i < sizeof formats / sizeof *formats; i++)
-        if (strverscmp(version, formats[i].version) >= 0)
-            return formats[i].format;
-    return 0;
+    char minor[] = COFFER_VERSION;
+    *strrchr(minor, '.') = '\0';
+    if (version[0] == '\0')
+        return 0;
+    return strverscmp(version, minor) >= 0 ? FORMAT_NEWEST : FORMAT_OLDEST_PEER;
 }
 
 /* Ignores a format that is unknown, which is 0. */

@@ -63,19 +63,16 @@ static int start_with_activation_token(struct follow_plan *plan)
     return follow_plan_start(plan);
 }
 
-/*
- * Whether the secondary stores a different CA for its primary than this command would send. Returns `if_unknown` if the
- * secondary does not report the CA's hash, as in version 2.2.
- */
-static bool has_other_ca(const struct follow_plan *plan, bool if_unknown)
+/* Whether the secondary stores a different CA for its primary than this command would send. */
+static bool has_other_ca(const struct follow_plan *plan)
 {
-    const char *stored = json_str(endpoint_primary(plan->secondary), "ca_sha256", NULL);
+    const char *stored = json_str(endpoint_primary(plan->secondary), "ca_sha256", "");
     const char *pem = json_str(plan->body, "ca_cert", "");
     unsigned char digest[32] = {0};
     char given[2 * sizeof digest + 1];
     EVP_Digest(pem, strlen(pem), digest, NULL, EVP_sha256(), NULL);
     hex_encode(digest, sizeof digest, given);
-    return *pem != '\0' && (stored != NULL ? strcmp(stored, given) != 0 : if_unknown);
+    return *pem != '\0' && strcmp(stored, given) != 0;
 }
 
 /*
@@ -88,7 +85,7 @@ static bool has_joined(const struct follow_plan *plan)
     bool is_copying = json_map_at(own->status, "copy") != NULL;
     if (!endpoint_follows(own, plan->primary) || !endpoint_has(own, "secondary_id", plan->name) ||
         endpoint_find_secondary(plan->primary, "site_id", own->site_id) == NULL ||
-        (option_is_set(&own->cli, "primary-ca-cert") && has_other_ca(plan, !is_copying)))
+        (option_is_set(&own->cli, "primary-ca-cert") && has_other_ca(plan)))
         return false;
     return is_copying ||
            (endpoint_is_streaming(own) && !endpoint_has_problem(own, "digest") && !option_is_set(&own->cli, "link"));
@@ -96,7 +93,7 @@ static bool has_joined(const struct follow_plan *plan)
 
 static int report_joined(const struct follow_plan *plan)
 {
-    if (has_other_ca(plan, false))
+    if (has_other_ca(plan))
         fputs("WARNING! The site keeps other CA certificates than this command's. To replace them, give "
               "-primary-ca-cert.\n",
               stderr);

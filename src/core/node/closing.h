@@ -5,18 +5,11 @@
 #ifndef COFFER_CORE_CLOSING_H
 #define COFFER_CORE_CLOSING_H
 
-#include <stdbool.h>
-
 struct core;
 
 /* Waits up to drain_ms for requests, then for all threads that call other services. Blocks while such a call hangs. */
 void core_end_work(struct core *core, int drain_ms);
 /* Call after core_end_work(). Closes the log and the state, and frees the core. Waits only for the disk. */
 void core_close_files(struct core *core);
-/*
- * True if an older version could start on this data only after a clean core_close_files(). See
- * docs/decisions/0012-formats.md.
- */
-bool core_must_close_files(struct core *core);
 
 #endif

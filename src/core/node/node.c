@@ -6,7 +6,6 @@
 #include <unistd.h>
 
 #include "base/file.h"
-#include "base/format.h"
 #include "base/log.h"
 #include "base/pool.h"
 #include "core/engine/internal.h"
@@ -189,13 +188,6 @@ int core_open(const struct core_options *options, struct core **ret_core, struct
     services_start(core);
     *ret_core = core;
     return OK;
-}
-
-bool core_must_close_files(struct core *core)
-{
-    struct store_position position;
-    store_position(core->store, &position, NULL);
-    return position.index > 0 && position.format <= FORMAT_FIRST;
 }
 
 void core_end_work(struct core *core, int drain_ms)

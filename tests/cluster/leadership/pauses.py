@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """How quickly three nodes replace a killed leader, and how many elections a leader causes that only pauses.
 
-    build/venv/bin/python tests/cluster/leadership/pauses.py [--beside a40ff679]
+    build/venv/bin/python tests/cluster/leadership/pauses.py [--beside 87dbc122]
 
 Ends with 1 if the median failover takes 0.5 s or more, or twenty pauses of 0.5 s cause more than three elections.
 """

@@ -6,7 +6,6 @@ from typing import Any
 import pytest
 from cluster.leadership.pauses import elections, pause, pause_leader
 
-from lib import released
 from lib.cluster import Cluster
 from lib.process import wait_for
 
@@ -41,20 +40,3 @@ def test_a_dead_voter_is_replaced_although_no_term_lasts_as_long_as_the_threshol
     wait_for("the dead voter is removed", is_replaced, timeout=40)
     cluster.kill_leader()
     cluster.root.write("cubbyhole/a", x="1").ok(204)
-
-
-@pytest.mark.parametrize("old_nodes", [1, 2])
-def test_a_replaced_leader_serves_no_stale_read_beside_nodes_that_elect_sooner(nodes: Any, old_nodes: int) -> None:
-    cluster = nodes.cluster(3, binary=released.binary("a40ff679")).ready()
-    patient, *others = cluster.nodes
-    for node in cluster.nodes[:-old_nodes]:
-        node.stop()
-        node.binary = node.default_binary()
-        cluster.revive(node)
-    for value in ("1", "2", "3"):
-        cluster.hand_over(patient)
-        patient.process.pause()
-        wait_for("another node writes", lambda v=value: any(node.is_leader() and node.root.write("cubbyhole/a", x=v).status == 204 for node in others))
-        patient.process.resume()
-        answer = patient.root.read("cubbyhole/a")
-        assert answer.status in (307, 503) or answer.ok(200).data == {"x": value}

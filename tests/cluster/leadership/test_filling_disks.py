@@ -8,7 +8,6 @@ from typing import Any
 
 import pytest
 
-from lib import released
 from lib.client import Answer
 from lib.cluster import Cluster
 from lib.holds import Hold, holdable
@@ -35,10 +34,10 @@ def disks(tmp_path: Path) -> Iterator[dict[str, Path]]:
         subprocess.run(["umount", "-l", folder], check=False)
 
 
-def start(nodes: Any, disks: dict[str, Path], older: str = "", release: str | None = "0533ff59", **options: object) -> Cluster:
+def start(nodes: Any, disks: dict[str, Path], **options: object) -> Cluster:
     cluster: Cluster = nodes.cluster(0, **options)
     for name in NAMES:
-        cluster.add_node(name, data_dir=disks[name] / "data", binary=released.binary(release) if name in older else None)
+        cluster.add_node(name, data_dir=disks[name] / "data")
     cluster.ready()
     cluster.root.write("sys/auth/approle", type="approle").ok(204)
     cluster.root.write("auth/approle/role/app", role_id="app", bind_secret_id=False, token_bound_cidrs="127.0.0.0/8").ok()
@@ -120,9 +119,8 @@ def write_megabytes(cluster: Cluster, n: int) -> None:
         cluster.root.write(f"cubbyhole/{number}", x=os.urandom(MIB // 4).hex()).ok(204)
 
 
-@pytest.mark.parametrize("leader", [None, pytest.param("30cebe31", marks=pytest.mark.exhaustive)])
-def test_the_failure_tolerance_does_not_count_a_standby_that_is_out_of_inodes(nodes: Any, disks: dict[str, Path], leader: str | None) -> None:
-    cluster = start(nodes, disks, older="node1" if leader else "", release=leader)
+def test_the_failure_tolerance_does_not_count_a_standby_that_is_out_of_inodes(nodes: Any, disks: dict[str, Path]) -> None:
+    cluster = start(nodes, disks)
     standby = cluster.nodes[1]
     wait_for("one node may fail", lambda: autopilot(cluster)["failure_tolerance"] == 1)
     use_up_inodes(standby)
@@ -130,9 +128,8 @@ def test_the_failure_tolerance_does_not_count_a_standby_that_is_out_of_inodes(no
     wait_for("no node may fail", lambda: autopilot(cluster)["failure_tolerance"] == 0)
     cluster.root.write("sys/step-down", node_id=standby.name).refused(503, "that node ")
     wait_for("status names it", lambda: "inodes" in cluster.nodes[0].cli("status", token=cluster.root.token).stdout, every=0.5)
-    if not leader:
-        state = autopilot(cluster)
-        assert not state["healthy"] and state["servers"][standby.name]["cannot_take_over"] == "cannot write to its data directory"
+    state = autopilot(cluster)
+    assert not state["healthy"] and state["servers"][standby.name]["cannot_take_over"] == "cannot write to its data directory"
 
     subprocess.run(["mount", "-o", "remount,nr_inodes=10000", standby.data_dir.parent], check=True)
     wait_for("one node may fail again", lambda: autopilot(cluster)["failure_tolerance"] == 1)
@@ -196,17 +193,3 @@ def test_a_restore_is_abandoned_if_the_standbys_run_short_of_space_after_it_bega
         wait_unfit(cluster, *cluster.nodes[1:])
     restoring.result().refused(503, "nothing was changed: too few standbys")
     cluster.root.write("cubbyhole/after", x="1").ok(204)
-
-
-@pytest.mark.exhaustive
-def test_a_leader_hands_over_to_an_earlier_release_only_if_no_other_node_is_known_to_have_room(nodes: Any, disks: dict[str, Path]) -> None:
-    cluster = start(nodes, disks, older="node1")
-    older, first, third = cluster.nodes
-    cluster.hand_over(first)
-    leave(first, LOW - 2 * MIB, "low")
-    assert cluster.wait_leader(other_than=first) is third
-    leave(third, LOW - 2 * MIB, "low")
-    assert (cluster.wait_leader(other_than=third), log_in(cluster)) == (older, 200)
-    leave(older, SCARCE - MIB, "scarce")
-    cluster.wait_leader(other_than=older).client(cluster.root_token).read("auth/approle/role/app").ok(200)
-    assert hand_overs(cluster) == 3

@@ -80,9 +80,8 @@ def test_the_log_says_why_a_dead_voter_stays(nodes: Any) -> None:
     wait_for("it is logged", lambda: any(why in node.process.text() for node in cluster.running()))
 
 
-@pytest.mark.parametrize("release", [released.BEFORE_2_2, released.BEFORE_2_3, released.PREVIOUS])
-def test_a_node_of_an_earlier_release_can_be_promoted_beside_a_dead_one_and_takes_part_in_elections(nodes: Any, release: str) -> None:
-    cluster = nodes.cluster(3, binary=released.binary(release)).ready()
+def test_a_node_of_the_previous_release_can_be_promoted_beside_a_dead_one_and_takes_part_in_elections(nodes: Any) -> None:
+    cluster = nodes.cluster(3, binary=released.binary(released.PREVIOUS)).ready()
     upgraded, dead = cluster.standbys()
     cluster.join(cluster.add_node("node4"), non_voter=True)
     upgraded.stop()

@@ -69,16 +69,17 @@ def test_three_commands_end_a_leak_although_the_leader_dies(nodes: Any, iam: Str
 
 def upgrade(production: Production) -> None:
     cluster = production.cluster
-    for node in [*cluster.standbys(), cluster.wait_leader()]:
-        node.stop()
+    cluster.stop()
+    for node in cluster.nodes:
         node.binary = node.default_binary()
-        cluster.revive(node)
-        cluster.read_after_election("sys/mounts")
-        cluster.wait_level()
+    cluster.revive(*cluster.nodes)
+    cluster.read_after_election("sys/mounts")
+    cluster.wait_level()
     production.wait_balanced()
 
 
-def test_leases_of_the_last_release_are_found_and_revoked(nodes: Any, iam: StrictIam, database: PostgreSQL) -> None:
+@pytest.mark.upgrades
+def test_leases_of_version_2_1_are_found_and_revoked(nodes: Any, iam: StrictIam, database: PostgreSQL) -> None:
     production = nodes.production(binary=released.binary("a63f8f64"))
     team, token = Team(production.admin, iam, database), production.with_policy(on_call_policy()).token
     dev, batch, other = team.log_in("dev").take(2), team.log_in("dev", "batch").take(1), team.log_in("dev2").take(1)
@@ -94,7 +95,7 @@ def test_leases_of_the_last_release_are_found_and_revoked(nodes: Any, iam: Stric
     admin = production.at_standby(team.admin)
     assert len(admin.list("sys/leases/lookup/", detailed="true", credential=other.keys[0]).data["leases"]) == 1
 
-    report = json.loads(wait_for("the format is raised", lambda: run("entity", "revoke", "-format=json", "dev")))
+    report = json.loads(run("entity", "revoke", "-format=json", "dev"))
     assert [one["outcome"] for one in report["credentials"]] == ["revoked"] * 5 and report["unattributed"] == 2
     team.assert_only_works_for(batch, other)
     admin.write(f"identity/entity/id/{dev.entity_id}", disabled=False).ok()

@@ -6,7 +6,6 @@ from typing import Any
 
 import pytest
 
-from lib import released
 from lib.client import Client
 from lib.cluster import Cluster
 from lib.fixtures import _Nodes
@@ -91,11 +90,9 @@ def test_each_kind_of_mount_needs_its_own_library_until_it_is_disabled(nodes: _N
     assert leader.is_leader() and leader.process.text().count("cannot serve all mounts") == elections
 
 
-def lacking_cluster(nodes: _Nodes, folder: pathlib.Path, *binaries: pathlib.Path | None) -> Cluster:
+def lacking_cluster(nodes: _Nodes, folder: pathlib.Path) -> Cluster:
     """All nodes lack a library that a mount needs. The first one leads."""
-    cluster: Cluster = nodes.cluster(0, env=hide_libraries(folder / "lib", ("libpq.so.5", "liboath.so.0")))
-    for number, binary in enumerate(binaries, 1):
-        cluster.add_node(f"node{number}", binary=binary)
+    cluster: Cluster = nodes.cluster(3, env=hide_libraries(folder / "lib", ("libpq.so.5", "liboath.so.0")))
     add_connection(cluster.ready().root, "postgresql", "postgresql://a:b@127.0.0.1:1/db")
     return cluster
 
@@ -108,7 +105,7 @@ def wait_for_hand_overs(node: Node, token: str) -> None:
 
 @pytest.mark.exhaustive
 def test_a_restarted_standby_does_not_take_over_from_a_leader_with_the_same_lack(nodes: _Nodes, tmp_path: pathlib.Path) -> None:
-    cluster = lacking_cluster(nodes, tmp_path, None, None, None)
+    cluster = lacking_cluster(nodes, tmp_path)
     leader, standby, token = cluster.wait_leader(), cluster.standbys()[0], cluster.root_token
     wait_for("all lack it", lambda: len(missing(leader, token)) == 3, every=0.5)
     for _ in range(2):
@@ -116,22 +113,3 @@ def test_a_restarted_standby_does_not_take_over_from_a_leader_with_the_same_lack
         standby.unseal()
     wait_for_hand_overs(leader, token)
     assert "cannot serve all mounts" not in leader.process.text()
-
-
-@pytest.mark.exhaustive
-def test_beside_a_release_that_reports_no_lack_the_leadership_stays_with_an_upgraded_node(nodes: _Nodes, tmp_path: pathlib.Path) -> None:
-    cluster = lacking_cluster(nodes, tmp_path, released.binary("30cebe31"), None, None)
-    (old, new, _), token = cluster.nodes, cluster.root_token
-    cluster.hand_over(new)
-    wait_for("the lack is reported", lambda: (new.node_id, "libpq") in missing(new, token), every=0.5)
-    wait_for_hand_overs(new, token)
-    assert new.is_leader() and autopilot(cluster.root)["failure_tolerance"] == 1
-
-    old.binary = old.default_binary()
-    old.restart()
-    old.unseal()
-    wait_for("all lack both", lambda: len(missing(new, token)) == 6, every=0.5)
-    cluster.root.delete("sys/mounts/totp").ok(204)
-    wait_for("all lack one", lambda: len(missing(new, token)) == 3, every=0.5)
-    wait_for_hand_overs(new, token)
-    assert "cannot serve all mounts" not in new.process.text()

@@ -188,7 +188,7 @@ CAUSES = ("restore", "forced_restore", "recovery", "promotion", "outage")
 CELLS = [(cause, ending, None) for cause in CAUSES for ending in ENDINGS if cause == "outage" or ending in ("revoke", "extend")]
 CELLS += [(cause, ending, "0533ff59") for cause in CAUSES for ending in ("revoke", "extend")]
 CELLS += [("promotion", "extend", "a40ff679"), ("restore", "extend", "a40ff679"), ("restore", "revoke", "a63f8f64")]
-IN_CI = [("restore", "extend", "0533ff59"), ("forced_restore", "extend", None), ("recovery", "revoke", None), ("outage", "extend", None)]
+IN_CI = [("restore", "extend", None), ("forced_restore", "extend", None), ("recovery", "revoke", None), ("outage", "extend", None)]
 
 
 def expire_login(database: PostgreSQL, user: Answer) -> None:
@@ -196,7 +196,8 @@ def expire_login(database: PostgreSQL, user: Answer) -> None:
     database.do(f"""ALTER ROLE "{user.data['username']}" VALID UNTIL 'yesterday'""")
 
 
-@pytest.mark.parametrize(("cause", "ending", "release"), [pytest.param(*cell, marks=() if cell in IN_CI else pytest.mark.exhaustive) for cell in CELLS])
+@pytest.mark.parametrize(("cause", "ending", "release"), [
+    pytest.param(*cell, marks=pytest.mark.upgrades if cell[2] else () if cell in IN_CI else pytest.mark.exhaustive) for cell in CELLS])
 def test_each_cause_and_ending_has_the_same_rules(company: Company, cause: str, ending: str, release: str | None) -> None:
     company.start(release)
     company.add_timers()
@@ -238,7 +239,8 @@ def test_each_cause_and_ending_has_the_same_rules(company: Company, cause: str, 
     assert limited.data["username"] not in database.users()
 
 
-@pytest.mark.parametrize("release", ["0533ff59", *(pytest.param(one, marks=pytest.mark.exhaustive) for one in ("a40ff679", "a63f8f64"))])
+@pytest.mark.upgrades
+@pytest.mark.parametrize("release", ["0533ff59", "a40ff679", "a63f8f64"])
 def test_the_timers_that_an_earlier_version_has_put_off_run_after_the_upgrade(company: Company, release: str) -> None:
     company.start(release)
     company.add_timers()
@@ -249,7 +251,7 @@ def test_the_timers_that_an_earlier_version_has_put_off_run_after_the_upgrade(co
     wait_for("both have run", lambda: not company.certificate_logs_in() and company.static_user_logs_in())
 
 
-@pytest.mark.exhaustive
+@pytest.mark.upgrades
 def test_a_timer_that_was_put_off_is_found_behind_many_tokens(company: Company) -> None:
     company.start("0533ff59")
     company.add_timers()
@@ -263,9 +265,11 @@ def test_a_timer_that_was_put_off_is_found_behind_many_tokens(company: Company) 
 
 
 @pytest.mark.parametrize(("cause", "release", "is_held"), [
-    ("repeated_rehearsal", None, True), ("upgrade_and_forced_own_restore", "0533ff59", False), ("forced_restore", "0533ff59", False),
+    ("repeated_rehearsal", None, True),
+    *(pytest.param(cause, "0533ff59", False, marks=pytest.mark.upgrades)
+      for cause in ("upgrade_and_forced_own_restore", "forced_restore", "forced_own_restore")),
     *(pytest.param(*case, marks=pytest.mark.exhaustive) for case in (
-        ("forced_restore", None, True), ("restore", None, False), ("forced_own_restore", None, False), ("forced_own_restore", "0533ff59", False)))])
+        ("forced_restore", None, True), ("restore", None, False), ("forced_own_restore", None, False)))])
 def test_only_a_forced_restore_of_another_clusters_snapshot_holds_the_rotations_that_are_due_later(company: Company, cause: str, release: str | None,
                                                                                                    is_held: bool) -> None:
     company.start(release)

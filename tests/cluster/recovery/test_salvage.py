@@ -93,7 +93,8 @@ def test_three_nodes_with_different_damage_lose_nothing(nodes: Any, snapshot: pa
     assert root.read(LOSSES).ok(200).data["locked"] is False
 
 
-def test_a_damaged_record_of_the_last_release_is_taken_from_its_log(nodes: Any, single: Node, snapshot: pathlib.Path) -> None:
+@pytest.mark.upgrades
+def test_a_damaged_record_of_version_2_1_is_taken_from_its_log(nodes: Any, single: Node, snapshot: pathlib.Path) -> None:
     old = nodes.released("a63f8f64", name="old")
     write_secret(old)
     old.stop()

@@ -196,14 +196,14 @@ def test_a_standbys_listener_decides_what_needs_no_token(standby):
 
 
 class Member:
-    """What a standby before 2.2 says to the active node, said with a node's certificate: see api/forward/forward_message.h."""
+    """What a standby says to the active node, said with a node's certificate: see api/forward/forward_message.h."""
 
     def __init__(self, node, leader):
-        identity = node.data_dir / "raft"
+        identity, self.stream = node.data_dir / "raft", 0
         context = ssl.create_default_context()
         context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
         context.load_cert_chain(identity / "node.crt", identity / "node.key")
-        context.set_alpn_protocols(["coffer-call/1"])
+        context.set_alpn_protocols(["coffer-call/2"])
         self.socket = context.wrap_socket(socket.create_connection(("127.0.0.1", leader.cluster_port), timeout=20))
 
     def __enter__(self):
@@ -213,17 +213,18 @@ class Member:
         self.socket.close()
 
     def send(self, kind, payload):
+        self.stream += 1
         try:
-            self.socket.sendall(struct.pack("!IB", len(payload), kind) + payload)
+            self.socket.sendall(struct.pack("!IBI", len(payload), kind, self.stream) + payload)
         except OSError:
             pass  # closed already
 
     def receive(self):
         """(kind, payload), or None when the other side has closed."""
-        head = self._exactly(5)
+        head = self._exactly(9)
         if head is None:
             return None
-        length, kind = struct.unpack("!IB", head)
+        length, kind, _ = struct.unpack("!IBI", head)
         return kind, self._exactly(length)
 
     def _exactly(self, count):

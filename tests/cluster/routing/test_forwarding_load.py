@@ -356,10 +356,9 @@ def test_a_standby_refuses_large_requests_beyond_its_budget_and_still_forwards_s
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("release", [released.BEFORE_2_2, released.BEFORE_2_3, released.PREVIOUS])
 @pytest.mark.exhaustive
-def test_crowds_large_bodies_and_snapshots_pass_between_old_and_new_members(nodes: Any, release: str) -> None:
-    cluster = nodes.cluster(3, binary=released.binary(release), config_extra="request_forwarding = true", storage_extra=STEADY).ready()
+def test_crowds_large_bodies_and_snapshots_pass_between_old_and_new_members(nodes: Any) -> None:
+    cluster = nodes.cluster(3, binary=released.binary(released.PREVIOUS), config_extra="request_forwarding = true", storage_extra=STEADY).ready()
     cluster.root.write("sys/mounts/kv", type="kv", options={"version": "2"}).ok()
     old, new = cluster.wait_leader(), cluster.standbys()[0]
     new.stop()

@@ -354,6 +354,7 @@ def old_binary() -> pathlib.Path:
     return released.binary(released.FIRST)
 
 
+@pytest.mark.upgrades
 def test_a_cluster_of_an_older_version_gets_a_second_seal_and_recovery_keys_that_unseal(nodes: Any, seals: Seals, old_binary: pathlib.Path) -> None:
     node = with_secret(nodes, seals.files["east"].stanza(), binary=old_binary)
     node.binary = settings.coffer_bin()
@@ -367,24 +368,28 @@ def test_a_cluster_of_an_older_version_gets_a_second_seal_and_recovery_keys_that
     wait_secret(node)
 
 
-def test_an_older_node_unseals_beside_several_seals_and_its_new_unseal_key_voids_their_copies(
+@pytest.mark.upgrades
+def test_an_unseal_key_that_an_older_leader_has_replaced_voids_the_copies_of_the_other_seals(
         nodes: Any, seals: Seals, old_binary: pathlib.Path) -> None:
     east = seals.files["east"]
     cluster = nodes.cluster(0, config_extra=east.stanza())
-    old, new = cluster.add_node("node1", binary=old_binary), cluster.add_node("node2", config_extra=seals.stanzas("east", "kms"))
+    old, new = cluster.add_node("node1", binary=old_binary), cluster.add_node(
+        "node2", binary=released.binary("87dbc122"), config_extra=seals.stanzas("east", "kms"))  # the last that runs beside it
     cluster.keys = new.keys = initialise(old)
     new.api("POST", "sys/storage/raft/join", leader_api_addr=old.address, leader_ca_cert=old.authority.ca_file.read_text()).ok(200)
     cluster.wait_voters(2)
     wait_health(new, {"east": True, "kms": False})
     cluster.hand_over(new)
     wait_health(new, {"east": True, "kms": True})
-    cluster.wait_level()
-    old.restart()
-    wait_for("the older node has unsealed", lambda: old.health() in (200, 429), timeout=30)
-
     cluster.hand_over(old)
     rekey(old, old.keys.shares, secret_shares=1, secret_threshold=1)
+    cluster.wait_level()
+
+    cluster.stop()
+    old.binary = new.binary = settings.coffer_bin()
+    new.start()
     wait_health(new, {"east": True, "kms": False})
+    old.start()
     cluster.hand_over(new)
     wait_health(new, {"east": True, "kms": True})
 

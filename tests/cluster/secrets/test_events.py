@@ -8,9 +8,9 @@ from typing import Any
 
 import pytest
 
-from lib import released, settings
+from lib import released
 from lib.cluster import Cluster
-from lib.events import MAY_SUBSCRIBE, RawSubscriber, Subscriber, last_event_id, metadata, refusal, subscribe_rule
+from lib.events import MAY_SUBSCRIBE, RawSubscriber, Subscriber, last_event_id, metadata, subscribe_rule
 from lib.node import Node
 from lib.process import wait_for
 from lib.tenants import create_sealable
@@ -117,26 +117,12 @@ def test_a_standby_tells_nothing_that_the_leader_could_not_read_yet(nodes: Any, 
         assert subscriber.closed() == (1001, "this node has been out of touch with a leader for 10 s")
 
 
-def test_events_begin_when_the_last_node_is_upgraded_and_the_old_data_stays(nodes: Any) -> None:
-    cluster = with_kv(nodes.cluster(2, binary=released.binary(released.FIRST), config_extra=FORWARDING))
+@pytest.mark.upgrades
+def test_changes_to_the_data_of_a_release_without_events_have_events(nodes: Any) -> None:
+    cluster = with_kv(nodes.cluster(1, binary=released.binary(released.FIRST)))
     put(cluster, "old")
-    new, old = cluster.nodes
-
-    def upgrade(node: Node) -> None:
-        node.stop()
-        node.binary = settings.coffer_bin()
-        cluster.revive(node)
-        cluster.hand_over(node)
-    upgrade(new)
-    put(cluster, "mixed")
-    # The old node sends TLS 1.3 session tickets. `websockets` can lose its request while its reader thread handles them.
-    with RawSubscriber(old.root) as at_old:
-        assert [refusal(new.root), at_old.refusal()] == \
-            [(503, "events need the upgrade to be finished: a node of the cluster runs an older version")] * 2
-    cluster.hand_over(old)
-    assert old.root.read("kv/data/mixed").ok(200).data["data"] == {"x": "1"}
-    upgrade(old)
-    wait_for("events are on", lambda: new.root.read("sys/events/subscribe/kv*").status == 200)
+    [new] = cluster.nodes
+    new.upgrade()
     with Subscriber(new.root) as subscriber:
         put(cluster, "old")
         assert metadata(subscriber.next())["current_version"] == "2"

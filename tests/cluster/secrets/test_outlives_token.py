@@ -176,14 +176,6 @@ def test_it_needs_a_maximum_ttl_and_a_caller_with_an_entity(scene: Scene) -> Non
     assert scene.works(scene.issue(scene.admin))
 
 
-def test_it_is_refused_while_a_node_would_ignore_it(nodes: Any) -> None:
-    root = nodes.cluster(1, env={"COFFER_TEST_FORMAT": "6"}).ready().root
-    for engine, role in (("database", {"db_name": "db"}), ("aws", IAM_USER)):
-        root.write(f"sys/mounts/{engine}", type=engine).ok(204)
-        root.write(f"{engine}/roles/r", **role, max_ttl="1h", outlives_token=True).refused(400, "once no node of the cluster runs an older version")
-        root.write(f"{engine}/roles/r", **role, max_ttl="1h", outlives_token=False).ok(204)
-
-
 # ---- Finding it ----
 
 def test_lookups_and_the_report_on_a_leaked_token_name_it(db: Scene) -> None:

@@ -178,7 +178,7 @@ def test_only_the_named_successor_is_promoted_without_force_and_the_other_follow
 
 
 def test_the_data_of_the_last_release_is_copied_and_a_newer_format_pauses_the_secondary(nodes) -> None:
-    east = Site(nodes.cluster(1, binary=released.binary("a63f8f64")).ready(), "east")
+    east = Site(nodes.cluster(1, binary=released.binary(released.PREVIOUS)).ready(), "east")
     west = Site(nodes.cluster(1).ready(), "west")
     east.root.write("cubbyhole/old", x="1").ok()
     east.leader().upgrade()

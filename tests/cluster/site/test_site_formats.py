@@ -29,9 +29,8 @@ def modes(*sites: Site) -> list[str]:
     return [site.status()["mode"] for site in sites]
 
 
-@pytest.mark.parametrize("release", ["0c1b5559", pytest.param("30cebe31", marks=pytest.mark.exhaustive)])
-def test_a_switch_to_a_newer_secondary_is_refused_until_the_primary_is_upgraded(nodes: Any, release: str) -> None:
-    east, west = new_site(nodes, "east", binary=released.binary(release)), new_site(nodes, "west")
+def test_a_switch_to_a_newer_secondary_is_refused_until_the_primary_is_upgraded(nodes: Any) -> None:
+    east, west = new_site(nodes, "east", binary=released.binary(released.PREVIOUS)), new_site(nodes, "west")
     token = join(east, west)
     for one in (token, east.cluster.root_token):
         text = run(west.leader(), "switch", token=one, code=2)
@@ -45,7 +44,7 @@ def test_a_switch_to_a_newer_secondary_is_refused_until_the_primary_is_upgraded(
 
 @pytest.mark.exhaustive
 def test_an_ignored_format_lets_the_switch_finish_after_the_upgrade(nodes: Any) -> None:
-    east, west = new_site(nodes, "east", binary=released.binary("0c1b5559")), new_site(nodes, "west")
+    east, west = new_site(nodes, "east", binary=released.binary(released.PREVIOUS)), new_site(nodes, "west")
     token = join(east, west)
     assert "upgrade it first" in run(west.leader(), "switch", "-ignore=format", token=token, code=2)
     old = east.leader()
@@ -63,7 +62,7 @@ def test_the_oldest_node_of_each_site_decides(nodes: Any, east_has: tuple[str, .
     def site(name: str, ages: tuple[str, ...]) -> Site:
         cluster = nodes.cluster(0)
         for number, age in enumerate(ages):
-            cluster.add_node(f"{name}{number}", binary=released.binary("0c1b5559") if age == "old" else None)
+            cluster.add_node(f"{name}{number}", binary=released.binary(released.PREVIOUS) if age == "old" else None)
         return Site(cluster.ready(), name)
 
     east, west = site("east", east_has[::-1]), site("west", west_has[::-1])

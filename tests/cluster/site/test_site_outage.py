@@ -271,7 +271,7 @@ def test_elections_and_rolling_restarts_are_no_outage_and_do_not_end_the_wait_af
 
 
 def test_a_rolling_upgrade_is_no_outage(nodes: Any) -> None:
-    east, west = two_sites(nodes, 3, binary=released.binary("a40ff679"))
+    east, west = two_sites(nodes, 3, binary=released.binary(released.PREVIOUS))
     west.cluster.stop()
     for node in [*east.cluster.standbys(), east.leader()]:
         node.stop()

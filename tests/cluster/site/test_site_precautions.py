@@ -22,7 +22,7 @@ pytestmark = pytest.mark.coffer_only
 
 def test_the_audit_logs_of_both_sites_stay_searchable_across_switches(nodes: Any, tmp_path: Path) -> None:
     east, west = joined(*(nodes.cluster(1, config_extra=audit_stanza(name, tmp_path / name), binary=binary).ready()
-                          for name, binary in (("east", released.binary("a40ff679")), ("west", None))))
+                          for name, binary in (("east", released.binary(released.PREVIOUS)), ("west", None))))
     (tmp_path / "west").write_text("")  # joining replaced the audit key that hashed the earlier lines
     east.root.write("kv/first", password="leaked").ok()
     east.leader().upgrade()

@@ -14,7 +14,7 @@ pytestmark = pytest.mark.coffer_only
 
 
 def pair(nodes: Any, older: str, **options: Any) -> tuple[WiredSite, WiredSite]:
-    binaries = {name: released.binary("a40ff679") for name in older.split()}
+    binaries = {name: released.binary(released.PREVIOUS) for name in older.split()}
     east = WiredSite(nodes, "east", binary=binaries.get("east"), **options)
     return east, WiredSite(nodes, "west", east, binary=binaries.get("west"), **options)
 
@@ -41,7 +41,7 @@ def test_a_promotion_that_was_taken_back_deposes_nobody_and_is_not_recommended(n
 
 @pytest.mark.parametrize("older", ["east", "west"])
 def test_sites_of_two_releases_switch_and_yield_to_each_other_while_they_share_a_format(nodes: Any, older: str) -> None:
-    east, west = pair(nodes, older, env={"COFFER_TEST_FORMAT": "6"})
+    east, west = pair(nodes, older, env={"COFFER_TEST_FORMAT": str(released.FORMATS[released.PREVIOUS])})
     east.switch_to(west)
     west.switch_to(east)
     for primary, secondary in ((east, west), (west, east)):
@@ -112,12 +112,12 @@ def test_a_primary_that_has_demoted_itself_accepts_a_demotion(nodes: Any) -> Non
 
 
 def test_a_former_primary_of_the_last_release_follows_its_upgraded_successor_once_it_is_upgraded_too(nodes: Any) -> None:
-    east = WiredSite(nodes, "east", binary=released.binary("30cebe31"))
+    east = WiredSite(nodes, "east", binary=released.binary(released.PREVIOUS))
     west = WiredSite(nodes, "west", east)
     east.root.write("cubbyhole/a", x="1").ok()
     east.dr("primary/demote").ok(204)
     wait_for("it is promoted", lambda: west.dr("secondary/promote").status == 200)
-    wait_for("it writes a newer format", lambda: west.root.write("sys/config/control-group", max_ttl="1h").status < 300)
+    west.root.write("cubbyhole/newer", x="1").ok()
     east.use_token(west.token_for(east)).refused(400, "upgrade all nodes of this site")
     east.node.stop()
     east.node.binary = east.node.default_binary()

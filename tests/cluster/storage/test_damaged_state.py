@@ -11,13 +11,12 @@ from collections.abc import Iterator
 
 import pytest
 
-from lib import released
 from lib.client import NoAnswer
 from lib.cluster import Cluster
 from lib.damage import CHECKSUM, KEY, SECRET, copies_of_secret, flip, state_file
 from lib.node import Node
 from lib.process import wait_for
-from lib.repair import HURRY, REPAIRED, alone_with_secret, exits, read_from, says, serves_secret, with_secret, write_secret
+from lib.repair import HURRY, REPAIRED, alone_with_secret, exits, read_from, says, serves_secret, with_secret
 
 pytestmark = pytest.mark.coffer_only
 
@@ -244,22 +243,3 @@ def test_equal_states_raise_no_alarm_whatever_happens_to_them(nodes) -> None:
         compares(cluster, 4)
     for node in cluster.nodes:
         assert "differ" not in node.process.text() and "damaged" not in node.process.text()
-
-
-@pytest.mark.long
-@pytest.mark.exhaustive
-def test_a_node_of_a_released_version_takes_no_part_and_disturbs_no_repair(nodes) -> None:
-    cluster = nodes.cluster(1, binary=released.binary(released.FIRST)).ready()
-    old = cluster.nodes[0]
-    write_secret(old)
-    for name in ("node2", "node3"):
-        cluster.join(cluster.add_node(name, binary=None))
-    cluster.wait_voters(3)
-    _, sound, damaged = cluster.nodes
-    cluster.hand_over(sound)
-    compares(cluster, 2)
-    cluster.hand_over(old)
-    flip(state_file(damaged))
-    says(damaged, REPAIRED)
-    assert f"receiving the state from {sound.name}" in damaged.process.text()
-    assert serves_secret(cluster, damaged)

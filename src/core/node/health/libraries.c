@@ -10,7 +10,6 @@
 
 #include "base/clock.h"
 #include "base/file.h"
-#include "base/format.h"
 #include "base/json.h"
 #include "base/json_text.h"
 #include "base/log.h"
@@ -26,9 +25,8 @@
 
 struct libraries {
     struct background_job job;
-    uint64_t searched_index; /* only the job uses this member and the next two */
+    uint64_t searched_index; /* only the job uses this member and the next */
     int64_t next_search_ms;
-    bool all_reported; /* do_all_report() in the previous round */
 
     pthread_mutex_t mutex; /* guards what follows */
     json_t *needed, *missing;
@@ -89,14 +87,6 @@ static json_t *load_missing(struct core *core)
     return missing;
 }
 
-/* Releases before 2.5 report no lack. Beside them, a lack is no handicap, or they would look fitter than they are. */
-static bool do_all_report(struct core *core)
-{
-    struct store_position position;
-    store_position(core->store, &position, NULL);
-    return position.format >= FORMAT_2_5 || cluster_format(core->cluster) >= FORMAT_2_5;
-}
-
 /* Returns a new object that maps each missing library to its error. Ignores names that only a newer leader knows. */
 static json_t *find_missing(struct core *core, const json_t *needed)
 {
@@ -111,7 +101,7 @@ static json_t *find_missing(struct core *core, const json_t *needed)
     return missing;
 }
 
-static void check_own_libraries(struct core *core, const json_t *needed, bool is_handicap)
+static void check_own_libraries(struct core *core, const json_t *needed)
 {
     struct libraries *libraries = core->node->libraries;
     json_t *missing = find_missing(core, needed), *cause;
@@ -120,7 +110,7 @@ static void check_own_libraries(struct core *core, const json_t *needed, bool is
         if (json_object_get(libraries->missing, name) == NULL) /* needs no lock: only this thread replaces it */
             log_warn("core", "this node cannot load %s, which a mount needs: %s", name, json_string_value(cause));
     }
-    core_set_degraded(core, CORE_LACKS_LIBRARY, is_handicap && json_object_size(missing) > 0);
+    core_set_degraded(core, CORE_LACKS_LIBRARY, json_object_size(missing) > 0);
     if (libraries->missing == NULL ? needed != NULL : !json_equal(missing, libraries->missing))
         save_missing(core, missing);
     set_shared(libraries, &libraries->missing, missing);
@@ -199,7 +189,7 @@ static void lead_round(struct core *core, uint64_t epoch, json_t *former)
         if (json_object_get(needed, name) == NULL)
             json_object_del(former, name);
     }
-    check_own_libraries(core, former, core->node->libraries->all_reported);
+    check_own_libraries(core, former);
     if (needed != NULL)
         tell_members(core, needed);
     json_decref(needed);
@@ -211,13 +201,11 @@ static int64_t run_round(void *arg)
 {
     struct core *core = arg;
     uint64_t epoch = core_leader_epoch(core);
-    bool all_report = do_all_report(core);
     json_t *needed = get_shared(core->node->libraries, &core->node->libraries->needed);
     if (epoch != 0)
         lead_round(core, epoch, needed);
     else
-        check_own_libraries(core, needed, all_report);
-    core->node->libraries->all_reported = all_report;
+        check_own_libraries(core, needed);
     json_decref(needed);
     return ROUND_MS;
 }
@@ -226,8 +214,7 @@ static void libraries_start(struct core *core)
 {
     json_t *missed = load_missing(core);
     if (missed != NULL) {
-        check_own_libraries(core, missed, do_all_report(core));
-        core->node->libraries->all_reported = do_all_report(core);
+        check_own_libraries(core, missed);
         set_shared(core->node->libraries, &core->node->libraries->needed, missed);
     }
     job_start(&core->node->libraries->job, "libraries", ROUND_MS, run_round, core);

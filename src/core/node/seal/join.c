@@ -342,11 +342,10 @@ static bool state_comes(struct core *core, uint64_t index, bool *ret_vain)
     return false;
 }
 
-/* An older leader does not say who they are. */
 static void take_members(struct core *core, const char *text)
 {
     struct buf list = BUF_INIT;
-    if (*text != '\0' && base64_append(text, &list) == OK)
+    if (base64_append(text, &list) == OK)
         cluster_take_list(core->cluster, list.data, list.len);
     buf_close(&list);
 }

@@ -21,15 +21,10 @@ void history_begin(struct site_records *records, const struct site_position *for
     int64_t time_ms = was_demoted ? fork->time_ms : records->state.time_ms;
     json_t *history = json_pack("{s:s, s:I, s:I, s:o*}", "id", id, "index", (json_int_t)index, "time_ms",
                                 (json_int_t)time_ms, "fork", fork != NULL ? site_position_json(fork) : NULL);
-    json_object_set_new(history, "watched", json_true());
+    json_object_set_new(history, "watched", json_true()); /* or members of 2.6.0 would overlook an outage */
     json_array_append_new(records->histories, history);
     if (json_array_size(records->histories) > HISTORIES_MAX)
         json_array_remove(records->histories, 0);
-}
-
-bool history_is_watched(const struct site_records *records)
-{
-    return json_flag(json_array_get(records->histories, json_array_size(records->histories) - 1), "watched", false);
 }
 
 static struct site_position start_of(const json_t *history)

@@ -19,8 +19,6 @@
  * For a promotion, `fork` is the site's position in the former primary's log; otherwise it is NULL.
  */
 void history_begin(struct site_records *records, const struct site_position *fork);
-/* Whether the node that began the last history watches for outages (outage.c). Version 2.2 does not. */
-bool history_is_watched(const struct site_records *records);
 /*
  * Returns whether this site has ever had the state at `position`. If the position is where this site forked from its
  * former primary, it is rewritten to the same point in this site's own log.

@@ -4,7 +4,6 @@
 #include <unistd.h>
 
 #include "base/clock.h"
-#include "base/format.h"
 #include "base/log.h"
 #include "core/node/cluster/autopilot.h"
 #include "core/node/seal/seal_private.h"
@@ -33,9 +32,7 @@ static int check_mode(struct join *join)
 {
     struct request *req = join->req;
     int rc = site_records_get(req->core, &join->records, &req->err);
-    if (rc == OK)
-        rc = site_allows(&join->records, join->event, &req->err);
-    return rc == OK ? request_require_format(req, FORMAT_2_2, "replication from another site") : rc;
+    return rc == OK ? site_allows(&join->records, join->event, &req->err) : rc;
 }
 
 /* ---- The parameters ---- */

@@ -153,7 +153,7 @@ const struct site_info *site_map_rival(const struct site_map *map)
         return NULL;
     /*
      * Ignore an incumbent of an older generation than this site's, if this site's primary is unknown or looks detached.
-     * That happens because a lost primary stays in the map, and a primary of version 2.2 does not announce a handover.
+     * That happens because a lost primary stays in the map.
      */
     enum site_role upstream = site_map_find(map, own->partner)->role;
     bool is_outdated = own->role == ROLE_FOLLOWING && incumbent->generation < own->generation &&

@@ -12,7 +12,6 @@
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "core/node/site/history.h"
 #include "core/node/site/site_private.h"
 #include "core/records/expiry/quarantine_record.h"
 
@@ -49,21 +48,6 @@ void outage_take_note(struct core *core, const char *node_id, const char *note, 
     if (note[0] == NOTE_SERVED && json_parse(note + 1, len - 1, &body, NULL) == OK)
         advance_served_time(core->node->site, site_number(body, "served_ms"));
     json_decref(body);
-}
-
-/*
- * True if an unsealed node of version 2.2 leads. It sends no NOTE_SERVED, so the caller advances served_ms itself;
- * otherwise a rolling upgrade would count as an outage.
- */
-static bool has_older_leader(struct core *core, const struct site_records *records)
-{
-    struct cluster_member members[CLUSTER_MEMBERS_MAX];
-    uint64_t index;
-    int n = history_is_watched(records) ? 0 : cluster_members(core->cluster, members, &index);
-    for (int i = 0; i < n; i++)
-        if (members[i].leader && !members[i].self && !members[i].sealed && members[i].sealed_for_ms >= 0)
-            return true;
-    return false;
 }
 
 /* ---- The wait ---- */
@@ -198,8 +182,6 @@ void outage_watch(struct core *core, const struct site_records *records)
         if (!is_primary || !outage_has_passed(core, now_ms) ||
             site_change(core, epoch, outage_begin_wait, NULL, NULL) == OK)
             outage_note_served(core, now_ms);
-    } else if (is_primary && has_older_leader(core, records)) {
-        advance_served_time(core->node->site, now_ms);
     }
     if (site_mode_of(records->site) != SITE_DISABLED)
         send_note(core);

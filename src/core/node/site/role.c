@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* role.c — enabling, disabling and demoting a site. */
 
-#include "base/format.h"
 #include "base/log.h"
 #include "core/node/cluster/autopilot.h"
 #include "core/node/site/site_private.h"
@@ -21,9 +20,7 @@ static int enable_primary(struct site_change *change, void *req)
 
 int site_enable_primary(struct request *req)
 {
-    int rc = request_require_format(req, FORMAT_2_2, "replication to another site");
-    if (rc == OK)
-        rc = site_change(req->core, req->epoch, enable_primary, req, &req->err);
+    int rc = site_change(req->core, req->epoch, enable_primary, req, &req->err);
     site_wake(req->core);
     return rc;
 }

@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * state.c — reads the role and the map from the site's records, and stores them after an event.
- *
- * The role is derived from JSON members that version 2.2 also writes, so nodes of both versions can lead in turn.
  */
 #include <string.h>
 

@@ -10,7 +10,6 @@
 #include "base/clock.h"
 #include "base/encoding.h"
 #include "base/file.h"
-#include "base/format.h"
 #include "base/json.h"
 #include "base/log.h"
 #include "base/secret.h"
@@ -219,7 +218,6 @@ static const enum txn_clear needed[] = {TXN_CLEAR_SEAL, TXN_CLEAR_ROOT_KEY, TXN_
 
 struct noted {
     bool is_there[N_NEEDED];
-    bool has_losses;
     struct buf seal;
 };
 
@@ -228,8 +226,6 @@ static int note_record(void *arg, const unsigned char *key, const void *value, s
     struct noted *noted = arg;
     unsigned char wanted[STORE_KEY_SIZE];
     (void)err;
-    txn_clear_key(TXN_CLEAR_LOSSES, wanted);
-    noted->has_losses |= memcmp(wanted, key, sizeof wanted) == 0;
     for (size_t i = 0; i < N_NEEDED; i++) {
         txn_clear_key(needed[i], wanted);
         if (memcmp(wanted, key, sizeof wanted) != 0)
@@ -297,10 +293,6 @@ static int check(struct core *core, const struct noted *noted, const struct snap
         if (!noted->is_there[i])
             return err_set(err, ERR_INVALID,
                            "the snapshot contains no keys: it does not come from an initialized cluster");
-    if (noted->has_losses && cluster_format(core->cluster) < FORMAT_2_2)
-        return err_set(
-            err, ERR_INVALID,
-            "the snapshot was salvaged and is incomplete, which older members would ignore: upgrade all nodes first");
     if (force)
         return OK;
     int rc = check_sums(core, contents, err);

@@ -17,7 +17,6 @@
 #include "base/clock.h"
 #include "base/cond.h"
 #include "base/failpoint.h"
-#include "base/format.h"
 #include "base/job.h"
 #include "base/json.h"
 #include "base/json_text.h"
@@ -254,7 +253,7 @@ static int64_t run_monitor(void *arg)
 
 static bool can_report(const struct cluster_member *member)
 {
-    return member->format >= FORMAT_2_2 && member->last_contact_ms >= 0 && member->last_contact_ms < ONLINE_MS;
+    return member->last_contact_ms >= 0 && member->last_contact_ms < ONLINE_MS;
 }
 
 /* The caller holds the mutex. Returns NULL if the report does not arrive in time. */

@@ -292,7 +292,6 @@ static bool hands_over(unsigned own, struct driver_traits peer)
     return standing().is_handing_over;
 }
 
-/* An earlier release ranks alike, but sees no low disk. */
 static void no_two_nodes_hand_over_to_each_other(void **state)
 {
     (void)state;
@@ -302,10 +301,7 @@ static void no_two_nodes_hand_over_to_each_other(void **state)
     for (size_t i = 0; i < n * n; i++) {
         unsigned own = ranked[i / n], other = ranked[i % n];
         assert_int_equal(hands_over(own, (struct driver_traits){.handicaps = other}), i % n < i / n);
-        const struct driver_traits older = {.handicaps = other & ~low, .ignores_low_disk = true};
-        assert_false(hands_over(own, older) && (own & ~low) < older.handicaps);
     }
-    assert_true(hands_over(low, (struct driver_traits){.ignores_low_disk = true}));
     assert_false(hands_over(HANDICAP_STUCK | low, (struct driver_traits){.handicaps = HANDICAP_STUCK}));
 }
 

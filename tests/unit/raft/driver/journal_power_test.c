@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The power fails while the log, the term and the vote are written, and right after. */
+#include <endian.h>
 #include <limits.h>
+#include <lmdb.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -14,6 +16,8 @@
 #include "base/log.h"
 #include "tests/unit/power/power.h"
 #include "raft/journal/journal.h"
+#include "raft/journal/journal_lmdb.h"
+#include "storage/barrier/crypto.h"
 
 #define ENTRIES_MAX 10000
 
@@ -204,8 +208,64 @@ static void what_a_start_finds_after_any_failed_flush_survives_a_power_failure(v
     }
 }
 
-/* The log is as older programs have it, or in files of its own; and it is whole. */
-static void a_power_failure_while_the_log_changes_its_form_leaves_one_of_the_two(void **state)
+static void put_record(MDB_txn *txn, uint64_t index, struct buf *value)
+{
+    MDB_dbi dbi;
+    uint64_t key = htobe64(index);
+    assert_int_equal(mdb_dbi_open(txn, NULL, 0, &dbi), 0);
+    assert_int_equal(mdb_put(txn, dbi, &(MDB_val){sizeof key, &key}, &(MDB_val){value->len, value->data}, 0), 0);
+    buf_close(value);
+}
+
+/* Returns the entry's checksum. */
+static uint64_t put_entry(MDB_txn *txn, uint64_t index, uint64_t previous)
+{
+    struct buf value = BUF_INIT;
+    struct entry *entry = make_entry(index, after.terms[index]);
+    EVP_MAC_CTX *sums = checksum_new();
+    uint64_t sum = journal_lmdb_sum(sums, previous, index, entry->term, entry->type, entry->data, entry->len);
+    buf_put_u64(&value, previous);
+    buf_put_u64(&value, sum);
+    buf_put_u64(&value, entry->term);
+    buf_put_u8(&value, entry->type);
+    buf_put(&value, entry->data, entry->len);
+    put_record(txn, index, &value);
+    EVP_MAC_CTX_free(sums);
+    entry_unref(entry);
+    return sum;
+}
+
+static void put_log(MDB_txn *txn)
+{
+    struct buf head = BUF_INIT;
+    uint64_t sum = 0;
+    for (uint64_t index = after.first; index < after.next; index++)
+        sum = put_entry(txn, index, sum);
+    buf_put_u64(&head, mdb_txn_id(txn));
+    buf_put_u64(&head, after.first);
+    buf_put_u64(&head, after.next);
+    buf_put_u64(&head, sum);
+    put_record(txn, 0, &head);
+}
+
+/* Replaces the log by the same one as version 2.0.0 kept it (journal_lmdb.h). */
+static void rewrite_as_lmdb(void)
+{
+    char log_dir[80];
+    MDB_env *env;
+    MDB_txn *txn;
+    snprintf(log_dir, sizeof log_dir, "%s/log", dir);
+    assert_int_equal(file_remove_tree(log_dir, NULL), OK);
+    assert_int_equal(file_make_dir(log_dir, 0700, NULL), OK);
+    assert_int_equal(mdb_env_create(&env), 0);
+    assert_int_equal(mdb_env_open(env, log_dir, MDB_NOLOCK, 0600), 0);
+    assert_int_equal(mdb_txn_begin(env, NULL, 0, &txn), 0);
+    put_log(txn);
+    assert_int_equal(mdb_txn_commit(txn), 0);
+    mdb_env_close(env);
+}
+
+static void a_power_failure_while_the_log_of_the_first_release_is_converted_leaves_it_whole(void **state)
 {
     (void)state;
     unsigned cuts_before = cuts;
@@ -214,9 +274,10 @@ static void a_power_failure_while_the_log_changes_its_form_leaves_one_of_the_two
     for (uint64_t term = 1; term <= 20; term++)
         write_and_acknowledge(term);
     for (uint64_t term = 21; term <= 24; term++) {
-        power_watch(dir, cut);
-        assert_int_equal(journal_give_back(journal, NULL), OK);
         journal_close(journal);
+        power_watch(NULL, NULL);
+        rewrite_as_lmdb();
+        power_watch(dir, cut);
         assert_int_equal(journal_open(dir, &journal, NULL), OK);
         write_and_acknowledge(term);
     }
@@ -250,8 +311,8 @@ int main(void)
          a_power_failure_takes_a_whole_write_or_nothing_and_never_what_was_flushed, set_up, tear_down, NULL},
         {"what a start finds after any failed flush survives a power failure",
          what_a_start_finds_after_any_failed_flush_survives_a_power_failure, set_up, tear_down, NULL},
-        {"a power failure while the log changes its form leaves one of the two",
-         a_power_failure_while_the_log_changes_its_form_leaves_one_of_the_two, set_up, tear_down, NULL},
+        {"a power failure while the log of the first release is converted leaves it whole",
+         a_power_failure_while_the_log_of_the_first_release_is_converted_leaves_it_whole, set_up, tear_down, NULL},
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
