@@ -34,8 +34,9 @@ struct diagnosis {
     const struct config *config;
     char data_dir[4096]; /* "" when storage is in memory */
     char state_dir[4200], raft_dir[4200];
-    char api_addr[512]; /* where this node's server answers, if it runs */
-    json_t *health;     /* its sys/health; NULL when no server runs */
+    char api_addr[512];     /* where this node's server answers, if it runs */
+    bool is_state_readable; /* the storage was checked, and no damage was found: LMDB trusts what it reads */
+    json_t *health;         /* its sys/health; NULL when no server runs */
 };
 
 void diagnose_system(struct diagnosis *diagnosis);

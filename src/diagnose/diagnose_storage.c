@@ -169,7 +169,8 @@ void diagnose_storage(struct diagnosis *diagnosis)
         check_room(report, "Check Disk Usage Of The Log", log_dir);
         check_room(report, "Check Disk Usage Of The State", diagnosis->state_dir);
         check_use(diagnosis);
-        if (check_files(diagnosis)) /* LMDB trusts what it reads */
+        diagnosis->is_state_readable = check_files(diagnosis);
+        if (diagnosis->is_state_readable)
             check_quorum(report, diagnosis->state_dir);
     }
     report_end(report);

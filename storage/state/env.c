@@ -15,6 +15,7 @@
 #include "storage/barrier/crypto.h"
 #include "storage/lmdb/guard.h"
 #include "storage/lmdb/open.h"
+#include "storage/snapshot/restore_private.h"
 #include "storage/state/store_private.h"
 
 /* The map is address space, not memory: as much as a store may ever hold. */
@@ -138,39 +139,80 @@ int env_open(const char *dir, struct guard *guard, struct store_env **ret_env, s
     return open_with(dir, 0, guard, ret_env, err);
 }
 
-/* Without LMDB's table of readers: a writer may use pages again that are being read. So this is for a glance. */
-static int peek(MDB_env *mdb, const char *dir, struct store_position *ret_position, struct buf *ret_configuration)
+/* What store_peek() and store_peek_record() read in. */
+struct glance {
+    struct store_env env;
+    MDB_txn *txn;
+    char path[STORE_PATH_MAX + 16];
+};
+
+static int glance_result(const struct glance *glance, int rc, struct err *err)
 {
-    struct store_env env = {.mdb = mdb};
-    MDB_txn *txn = NULL;
-    int code = mdb_env_set_mapsize(mdb, 1); /* as much as the file needs */
-    if (code == 0)
-        code = mdb_env_open(mdb, dir, MDB_RDONLY | MDB_NOLOCK | MDB_NOTLS | MDB_NORDAHEAD, 0600);
-    if (code == 0)
-        code = mdb_txn_begin(mdb, NULL, MDB_RDONLY, &txn);
-    if (code == 0)
-        code = mdb_dbi_open(txn, NULL, 0, &env.own);
-    struct file_position position = {0};
-    int rc = code == 0 ? position_read(txn, &env, &position, NULL, ret_configuration) : ERR_IO;
-    *ret_position = position.at;
-    if (txn != NULL)
-        mdb_txn_abort(txn);
-    return rc;
+    return rc == OK ? OK : err_set(err, rc, "%s cannot be read: %s", glance->path, err_default_text(rc));
+}
+
+/* Without LMDB's table of readers: a writer may use pages again that are being read. End it also if this fails. */
+static int glance_begin(const char *dir, struct glance *glance, struct err *err)
+{
+    snprintf(glance->path, sizeof glance->path, "%s/data.mdb", dir);
+    if (file_is_absent(glance->path))
+        return err_set(err, ERR_NOTFOUND, "there is no %s", glance->path);
+    if (lmdb_require_version(err) != OK)
+        return ERR_IO;
+    struct store_env *env = &glance->env;
+    bool is_open = mdb_env_create(&env->mdb) == 0 && mdb_env_set_maxdbs(env->mdb, 1) == 0 &&
+                   mdb_env_set_mapsize(env->mdb, 1) == 0 && /* as much as the file needs */
+                   mdb_env_open(env->mdb, dir, MDB_RDONLY | MDB_NOLOCK | MDB_NOTLS | MDB_NORDAHEAD, 0600) == 0 &&
+                   mdb_txn_begin(env->mdb, NULL, MDB_RDONLY, &glance->txn) == 0 &&
+                   mdb_dbi_open(glance->txn, NULL, 0, &env->own) == 0;
+    return is_open ? OK : glance_result(glance, ERR_IO, err);
+}
+
+static void glance_end(struct glance *glance)
+{
+    if (glance->txn != NULL)
+        mdb_txn_abort(glance->txn);
+    if (glance->env.mdb != NULL)
+        mdb_env_close(glance->env.mdb);
 }
 
 int store_peek(const char *dir, struct store_position *ret_position, struct buf *ret_configuration, struct err *err)
 {
-    char path[STORE_PATH_MAX + 16];
-    MDB_env *mdb = NULL;
-    snprintf(path, sizeof path, "%s/data.mdb", dir);
-    if (file_is_absent(path))
-        return err_set(err, ERR_NOTFOUND, "there is no %s", path);
-    if (lmdb_require_version(err) != OK)
-        return ERR_IO;
-    int rc = mdb_env_create(&mdb) == 0 ? peek(mdb, dir, ret_position, ret_configuration) : ERR_IO;
-    if (mdb != NULL)
-        mdb_env_close(mdb);
-    return rc == OK ? OK : err_set(err, rc, "%s cannot be read: %s", path, err_default_text(rc));
+    struct glance glance = {0};
+    struct file_position position = {0};
+    int rc = glance_begin(dir, &glance, err);
+    if (rc == OK)
+        rc = glance_result(&glance, position_read(glance.txn, &glance.env, &position, NULL, ret_configuration), err);
+    *ret_position = position.at;
+    glance_end(&glance);
+    return rc;
+}
+
+static int peek_record(struct glance *glance, const unsigned char key[STORE_KEY_SIZE], struct buf *ret)
+{
+    MDB_val name = {STORE_KEY_SIZE, (void *)key}, stored;
+    MDB_dbi table;
+    unsigned live;
+    const void *value;
+    size_t len;
+    if (restore_live(glance->txn, &glance->env, &live) != OK ||
+        mdb_dbi_open(glance->txn, table_names[live], 0, &table) != 0)
+        return ERR_CORRUPT;
+    int code = mdb_get(glance->txn, table, &name, &stored);
+    if (code != 0 || !env_value(&stored, &value, &len))
+        return code == MDB_NOTFOUND ? ERR_NOTFOUND : ERR_CORRUPT;
+    buf_put(ret, value, len);
+    return OK;
+}
+
+int store_peek_record(const char *dir, const unsigned char key[STORE_KEY_SIZE], struct buf *ret, struct err *err)
+{
+    struct glance glance = {0};
+    int rc = glance_begin(dir, &glance, err);
+    if (rc == OK)
+        rc = glance_result(&glance, peek_record(&glance, key, ret), err);
+    glance_end(&glance);
+    return rc;
 }
 
 int env_create(const char *dir, struct store_env **ret_env, struct err *err)

@@ -51,6 +51,10 @@ void store_close(struct store *store);
 struct store_position;
 int store_peek(const char *dir, struct store_position *ret_position, struct buf *ret_configuration,
                struct err *err) MUST_CHECK;
+/* Appends a record in the same way. The file may lack the writes of the last minute. ERR_NOTFOUND also for no record.
+ */
+int store_peek_record(const char *dir, const unsigned char key[STORE_KEY_SIZE], struct buf *ret,
+                      struct err *err) MUST_CHECK;
 
 /* ---- Applying: one thread ---- */
 
