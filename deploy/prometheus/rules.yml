@@ -91,12 +91,6 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} cannot sign with a key in an HSM or KMS: see coffer status."
-      - alert: CofferSealFallback
-        expr: coffer_findings{kind="seal_fallback"} > 0
-        for: 15m
-        labels: {severity: warning}
-        annotations:
-          summary: "The seal of {{ $labels.instance }} cannot use its configured identity or endpoint: see coffer status."
       - alert: CofferRecoveryKeysMissing
         expr: coffer_findings{kind="recovery_keys_missing"} > 0
         for: 10m

@@ -52,10 +52,7 @@ struct aws_account {
     bool is_unsigned;                                            /* for the calls that AWS takes from anybody */
     struct host_access host;                                     /* what its owner may use of the server */
 
-    /*
-     * Versions before 2.6 had neither of these, so an existing set-up may fail with them. With an identity, even an
-     * empty one, a setting or variable that cannot be honoured is an error instead of being skipped.
-     */
+    /* With an identity, even an empty one, a setting or variable that cannot be honoured is an error, not skipped. */
     const struct aws_identity *identity; /* or NULL */
     bool uses_endpoint_variables;        /* AWS_ENDPOINT_URL, and except for IAM AWS_USE_..._ENDPOINT, are defaults */
 

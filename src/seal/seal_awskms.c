@@ -7,18 +7,20 @@
  *       kms_key_id = "alias/coffer"
  *     }
  *
- * awskms_access.c decides as whom, and where, KMS is called. Another key becomes the seal's by being named, or by being
- * what the name stands for: what the former one has encrypted says by itself which one that was. The settings are
- * Vault's: https://developer.hashicorp.com/vault/docs/configuration/seal/awskms
+ * Another key becomes the seal's by being named, or by being what the name stands for: what the former one has
+ * encrypted says by itself which one that was. The settings are Vault's:
+ * https://developer.hashicorp.com/vault/docs/configuration/seal/awskms
  */
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "aws/kms.h"
 #include "base/json.h"
+#include "base/log.h"
 #include "base/protobuf.h"
 #include "base/secret.h"
 #include "base/text.h"
-#include "seal/awskms_access.h"
 #include "seal/seal_setting.h"
 #include "seal/seal_type.h"
 #include "storage/barrier/crypto.h"
@@ -44,26 +46,119 @@ static const char *key_id_of(const json_t *settings)
                      json_str(settings, "kms_key_id", NULL));
 }
 
+/* ---- As whom, and where, KMS is called ---- */
+
+static const char *region_of(struct arena *arena, const json_t *settings)
+{
+    const char *region = json_str(settings, "region", "");
+    return region[0] != '\0' ? region : aws_region_find(arena);
+}
+
+static struct aws_account account_of(struct arena *arena, const json_t *settings)
+{
+    struct aws_identity *identity = arena_alloc(arena, sizeof *identity);
+    *identity = (struct aws_identity){.shared_creds_filename = json_str(settings, "shared_creds_filename", ""),
+                                      .shared_creds_profile = json_str(settings, "shared_creds_profile", ""),
+                                      .role_arn = json_str(settings, "role_arn", ""),
+                                      .role_session_name = json_str(settings, "role_session_name", ""),
+                                      .web_identity_token_file = json_str(settings, "web_identity_token_file", "")};
+    return (struct aws_account){.access_key = json_str(settings, "access_key", ""),
+                                .secret_key = json_str(settings, "secret_key", ""),
+                                .session_token = json_str(settings, "session_token", ""),
+                                .region = region_of(arena, settings),
+                                .kms_endpoint =
+                                    first_set(getenv("AWS_KMS_ENDPOINT"), json_str(settings, "endpoint", NULL), NULL),
+                                .host = HOST_UNRESTRICTED,
+                                .identity = identity,
+                                .uses_endpoint_variables = true};
+}
+
+/* For errors: " with role_arn, AWS_PROFILE", or "". It has only names, because some of the values are secrets. */
+static const char *name_choices(struct arena *arena, const json_t *settings)
+{
+    static const char *const choices[] = {"access_key",
+                                          "secret_key",
+                                          "shared_creds_filename",
+                                          "shared_creds_profile",
+                                          "role_arn",
+                                          "web_identity_token_file",
+                                          "endpoint",
+                                          "AWS_ACCESS_KEY_ID",
+                                          "AWS_SHARED_CREDENTIALS_FILE",
+                                          "AWS_PROFILE",
+                                          "AWS_ROLE_ARN",
+                                          "AWS_WEB_IDENTITY_TOKEN_FILE",
+                                          "AWS_KMS_ENDPOINT",
+                                          "AWS_ENDPOINT_URL",
+                                          "AWS_ENDPOINT_URL_KMS",
+                                          "AWS_ENDPOINT_URL_STS",
+                                          "AWS_USE_FIPS_ENDPOINT",
+                                          "AWS_USE_DUALSTACK_ENDPOINT"};
+    const char *names = "";
+    for (size_t i = 0; i < sizeof choices / sizeof choices[0]; i++) {
+        const char *name = choices[i],
+                   *value = strncmp(name, "AWS_", 4) == 0 ? getenv(name) : json_str(settings, name, NULL);
+        if (value != NULL && value[0] != '\0')
+            names = arena_join(arena, names, names[0] == '\0' ? " with " : ", ", name, NULL);
+    }
+    return names;
+}
+
+/* Vault does the same without a word. Only a session has an expiry time. */
+static void warn_of_unused_role(const json_t *settings, const struct aws_keys *keys)
+{
+    static atomic_flag has_warned = ATOMIC_FLAG_INIT;
+    if (json_str(settings, "role_arn", "")[0] != '\0' && keys->end_s == 0 && !atomic_flag_test_and_set(&has_warned))
+        log_warn("seal", "role_arn has no effect, because an access key in the stanza, the environment or the "
+                         "credentials file takes precedence");
+}
+
+static int call_kms(struct arena *arena, const json_t *settings, const char *action, const json_t *body,
+                    json_t **ret_answer, struct err *err)
+{
+    const struct aws_account account = account_of(arena, settings);
+    struct aws_kms kms;
+    /* The metadata service may have failed. The default region would make an alias name another key. */
+    if (account.region[0] == '\0' && account.kms_endpoint[0] == '\0')
+        return err_set(err, ERR_UPSTREAM, "the region is not known");
+    int rc = aws_kms_open(arena, &account, &kms, err);
+    if (rc != OK)
+        return rc;
+    warn_of_unused_role(settings, &kms.keys);
+    return aws_kms_call(&kms, action, body, ret_answer, err);
+}
+
+/* Consumes the body. */
+static int call(const json_t *settings, const char *action, json_t *body, json_t **ret_answer, struct err *err)
+{
+    struct arena arena;
+    struct err why = {0};
+    arena_init(&arena);
+    int rc = call_kms(&arena, settings, action, body, ret_answer, &why);
+    if (rc != OK)
+        err_set(err, rc, "seal \"awskms\"%s: %s", name_choices(&arena, settings), err_text(&why));
+    arena_close(&arena);
+    json_decref(body);
+    return rc;
+}
+
+/* ---- The seal ---- */
+
 static int check(const json_t *settings, struct err *err)
 {
     if (key_id_of(settings)[0] == '\0')
         return err_set(err, ERR_INVALID, "seal \"awskms\": kms_key_id must be given");
-    return awskms_check_access(settings, err);
-}
-
-/* Consumes the body. */
-static int call(const json_t *settings, enum awskms_action action, json_t *body, json_t **ret_answer, struct err *err)
-{
-    int rc = awskms_call(settings, action, body, ret_answer, err);
-    json_decref(body);
-    if (rc != OK)
-        err_wrap(err, "seal \"awskms\"");
-    return rc;
+    struct arena arena;
+    arena_init(&arena);
+    const char *region = region_of(&arena, settings);
+    bool is_region = region[0] != '\0' && region[strspn(region, "abcdefghijklmnopqrstuvwxyz0123456789-")] == '\0';
+    arena_close(&arena);
+    return is_region ? OK : err_set(err, ERR_INVALID, "seal \"awskms\": region must be given, such as eu-central-1");
 }
 
 static int ask_to_encrypt(const json_t *settings, const void *data, size_t len, json_t **ret_answer, struct err *err)
 {
-    return call(settings, AWSKMS_ENCRYPT,
+    return call(settings, "Encrypt",
                 json_pack("{s:s, s:o}", "KeyId", key_id_of(settings), "Plaintext", text_base64(data, len)), ret_answer,
                 err);
 }
@@ -104,7 +199,7 @@ static int decrypt_key(const json_t *settings, const char *ciphertext, unsigned 
                        struct err *err)
 {
     json_t *answer;
-    int rc = call(settings, AWSKMS_DECRYPT, json_pack("{s:s}", "CiphertextBlob", ciphertext), &answer, err);
+    int rc = call(settings, "Decrypt", json_pack("{s:s}", "CiphertextBlob", ciphertext), &answer, err);
     if (rc != OK)
         return rc;
     if (seal_take_key(json_str(answer, "Plaintext", ""), ret_key) != OK)
@@ -119,8 +214,6 @@ static int decrypt(const json_t *settings, const json_t *stored, unsigned char r
     int rc = decrypt_key(settings, json_str(stored, "unseal_key", ""), ret_unseal_key, err);
     if (rc == OK && ret_is_old != NULL)
         *ret_is_old = is_former(settings, json_str(stored, "key_id", ""));
-    else if (rc == OK && awskms_only_encrypt_fell_back(settings))
-        (void)is_former(settings, ""); /* encrypts, so that the finding ends once the permission is granted */
     return rc;
 }
 
@@ -142,9 +235,5 @@ static int open_foreign(const json_t *settings, const struct foreign_ciphertext 
     return rc;
 }
 
-const struct seal_type seal_awskms = {.name = "awskms",
-                                      .check = check,
-                                      .encrypt = encrypt,
-                                      .decrypt = decrypt,
-                                      .open_foreign = open_foreign,
-                                      .is_falling_back = awskms_is_falling_back};
+const struct seal_type seal_awskms = {
+    .name = "awskms", .check = check, .encrypt = encrypt, .decrypt = decrypt, .open_foreign = open_foreign};

@@ -49,8 +49,6 @@ struct seal_type {
     /* Appends what the same seal of OpenBao or Vault has encrypted. NULL: that cannot be opened here. */
     int (*open_foreign)(const json_t *settings, const struct foreign_ciphertext *foreign, struct buf *ret,
                         struct err *err);
-    /* Whether the seal last worked only by ignoring some of its settings. Never waits. NULL: it never does. */
-    bool (*is_falling_back)(const json_t *settings);
 };
 
 extern const struct seal_type seal_static, seal_awskms, seal_transit, seal_pkcs11;

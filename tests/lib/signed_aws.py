@@ -94,10 +94,11 @@ class KmsAndSts(Service):
         self._tunnel.load_cert_chain(*self.authority.issue("aws"))
         self.calls: list[Call] = []  # those that succeeded
         self.session_names: list[str] = []
-        self.denied: set[tuple[str, str]] = set()  # of a principal and an action
+        self.denied: set[tuple[str, str]] = set()  # of a principal and an action, or a key that it may not decrypt with
         self.dead_hosts: set[str] = set()
         self.aliases: dict[str, str] = collections.defaultdict(lambda: "k1")  # the key that a principal's alias names
         self._plaintexts: dict[str, str] = {}
+        self._keys: dict[str, str] = {}  # that made each ciphertext
         super().__init__()
 
     def env(self) -> dict[str, str]:
@@ -144,6 +145,8 @@ class KmsAndSts(Service):
     def _kms(self, request: Request) -> dict[str, Any]:
         action, body = request.headers["X-Amz-Target"].removeprefix("TrentService."), json.loads(request.body)
         principal, region = verify(request, "kms")
+        if (principal, self._keys.get(body.get("CiphertextBlob"))) in self.denied:
+            raise Refused("AccessDenied")
         self._admit(request, action, principal, region)
         key = f"arn:aws:kms:{region}:{ACCOUNT}:key/{self.aliases[principal]}"
         if action == "DescribeKey":
@@ -151,7 +154,7 @@ class KmsAndSts(Service):
         if action == "Decrypt":
             return {"KeyId": key, "Plaintext": self._plaintexts[body["CiphertextBlob"]]}
         blob = os.urandom(16).hex()
-        self._plaintexts[blob] = body["Plaintext"]
+        self._plaintexts[blob], self._keys[blob] = body["Plaintext"], self.aliases[principal]
         return {"KeyId": key, "CiphertextBlob": blob}
 
     def _sts(self, request: Request) -> bytes:

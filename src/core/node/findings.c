@@ -21,7 +21,6 @@ const char *const finding_kind_names[FINDING_KINDS] = {
     [FINDING_QUARANTINE] = "quarantine",
     [FINDING_EXTERNAL_KEY] = "external_key_failing",
     [FINDING_LIBRARY] = "library_missing",
-    [FINDING_SEAL_FALLBACK] = "seal_fallback",
 };
 
 struct findings {

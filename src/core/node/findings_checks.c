@@ -11,7 +11,6 @@
 #include "core/node/health/libraries.h"
 #include "core/node/quarantine_admin.h"
 #include "core/node/seal/seal.h"
-#include "core/node/seal/seal_copies.h"
 #include "core/node/state/node_private.h"
 #include "core/node/snapshot/snapshot_auto.h"
 #include "core/records/audit/audit.h"
@@ -128,17 +127,6 @@ static void check_external_keys(struct check *check, const json_t *failing)
     }
 }
 
-static void check_seals(struct check *check)
-{
-    const struct seals seals = seals_configured(check->core);
-    for (const struct seal *seal = seals.all; seal < seals.all + seals.n; seal++)
-        if (seal->type->is_falling_back != NULL && seal->type->is_falling_back(seal->settings))
-            add_finding(check, FINDING_SEAL_FALLBACK, seal->name,
-                        json_sprintf("The seal \"%s\" works only by ignoring the identity or endpoint that is "
-                                     "configured for it. The server's log has the reason.",
-                                     seal->name));
-}
-
 static void note_audit_files(json_t *devices, json_t *files)
 {
     const char *name;
@@ -211,7 +199,6 @@ json_t *findings_check(struct core *core, const json_t *certificates, json_t *au
     check_clock(&check);
     check_libraries(&check);
     check_external_keys(&check, failing_keys);
-    check_seals(&check);
     check_audit_disks(&check, audit_files);
     check_data_disk(&check);
     for (size_t i = 0; i < json_array_size(certificates); i++)

@@ -2,25 +2,22 @@
 """As whom, where and in which region an awskms seal calls KMS, and what it does if that fails."""
 import json
 import pathlib
-import time
 from collections.abc import Iterator
 from typing import Any
 
 import pytest
 
 from lib import released
-from lib.auto_seal import AutoUnsealed, initialise, restart_with, says, wait_open
+from lib.auto_seal import initialise, restart_with, says, wait_open
 from lib.aws_identities import IDENTITIES, POD, ROLE, STATIC, TOKEN_FILE, Identity, configure, signers
 from lib.aws_metadata import Metadata
-from lib.ceremony import begin
 from lib.node import Node
 from lib.process import wait_for
-from lib.signed_aws import REGION, KmsAndSts, Refused
+from lib.signed_aws import REGION, KmsAndSts
 
 pytestmark = pytest.mark.coffer_only
 
-BEFORE_2_6 = "0c1b5559"
-FALLS_BACK = "falls back to the default AWS identity and endpoint"
+WITH_FALLBACK = "87dbc122"  # the release that tried the default identity and endpoint after the configured ones
 CHECK_OFTEN = {"COFFER_FAILPOINTS": "seal.check_often=error"}
 FIPS, DUAL_STACK = {"AWS_USE_FIPS_ENDPOINT": "true"}, {"AWS_USE_DUALSTACK_ENDPOINT": "true"}
 NO_ENDPOINT = {"endpoint": ""}
@@ -37,18 +34,11 @@ def node_with(nodes: Any, aws: KmsAndSts, settings: dict[str, str], env: dict[st
     return node
 
 
-def falling_back(node: Node) -> set[str]:
-    """The nodes that have the finding."""
-    answer = node.root.read("sys/storage/raft/configuration", findings="true")
-    findings = answer.data["findings"] if answer.status == 200 else []
-    return {finding["node_id"] for finding in findings if finding["kind"] == "seal_fallback"}
-
-
 @pytest.mark.parametrize("name", [pytest.param(name, marks=[pytest.mark.exhaustive] * ("environment" in name or "AWS_" in name)) for name in IDENTITIES])
 def test_kms_is_called_as_the_identity_that_is_configured(nodes: Any, aws: KmsAndSts, name: str) -> None:
     node = nodes.node(**configure(aws, IDENTITIES[name]))
     assert signers(aws, node) == {IDENTITIES[name].principal}
-    assert FALLS_BACK not in node.process.text() and "unknown setting" not in node.process.text()
+    assert "unknown setting" not in node.process.text()
     assert ("role_arn has no effect" in node.process.text()) == (name.startswith("role and") and "token" not in name)
 
 
@@ -114,9 +104,9 @@ def test_without_a_region_that_of_the_profile_or_else_the_instance_is_used(nodes
     assert {call.region for call in aws.calls} == {region}
 
 
-# ---- Falling back ----
+# ---- Identities and endpoints that cannot be used ----
 
-@pytest.mark.parametrize("settings, env, reason", [
+UNUSABLE = [
     (ROLE, {}, "cannot take on arn:aws:iam::123456789012:role/sealer: AccessDenied"),
     (ROLE | TOKEN_FILE, {}, "KMS refuses: AccessDeniedException"),
     (ROLE | {"web_identity_token_file": "~/missing"}, {}, "web_identity_token_file: "),
@@ -129,117 +119,84 @@ def test_without_a_region_that_of_the_profile_or_else_the_instance_is_used(nodes
     (NO_ENDPOINT, FIPS, "cannot reach https://kms-fips."),
     (NO_ENDPOINT, DUAL_STACK, f"cannot reach https://kms.{REGION}.api.aws"),
     (NO_ENDPOINT, {"AWS_ENDPOINT_URL": f"https://kms.{REGION}.api.aws"}, f"cannot reach https://kms.{REGION}.api.aws"),
-])
-def test_a_node_that_ignored_a_setting_still_unseals_and_logs_why_it_cannot_use_it(
-        nodes: Any, aws: KmsAndSts, settings: dict[str, str], env: dict[str, str], reason: str) -> None:
-    aws.denied = {("machine", "AssumeRole"), ("role.sealer", "Decrypt")}
-    aws.dead_hosts = {f"kms-fips.{REGION}.amazonaws.com", f"kms.{REGION}.api.aws"}
-    node = node_with(nodes, aws, settings, env, binary=released.binary(BEFORE_2_6))
-    assert signers(aws, node) == {"machine"}
-    node.binary = node.default_binary()
-    node.start()
-    wait_for("it unseals", lambda: not node.status()["sealed"])
-    says(node, f"{FALLS_BACK} for kms:Decrypt: {reason}")
+]
 
 
-def test_an_upgraded_cluster_unseals_with_a_role_that_cannot_be_assumed_and_says_so(nodes: Any, aws: KmsAndSts, tmp_path: pathlib.Path) -> None:
-    aws.denied = {("machine", "AssumeRole")}
-    options = configure(aws, Identity("", ROLE, CHECK_OFTEN))
-    cluster = AutoUnsealed(tmp_path / "cluster", nodes.authority, binary=released.binary(BEFORE_2_6), is_steady=True, **options)
-    nodes.made.append(cluster)
-    cluster.ready().root.write("cubbyhole/a", x="1").ok(204)
-    first = cluster.wait_leader()
-    done = first.cli("operator", "upgrade-check", "-format=json", token=cluster.root_token, binary=first.default_binary())
-    assert done.returncode == 0 and "awskms-identity" in [rule["id"] for rule in json.loads(done.stdout)["notices"]]
-    for node in [*cluster.standbys(), first]:
-        node.binary = node.default_binary()
-        node.restart()
-        wait_for(f"{node.name} unseals", lambda node=node: not node.status()["sealed"])
-        says(node, f"{FALLS_BACK} for kms:Decrypt: cannot take on {ROLE['role_arn']}")
-    assert cluster.read_after_election("cubbyhole/a").ok(200).data == {"x": "1"}
-    wait_for("each node has the finding", lambda: len(falling_back(cluster.wait_leader())) == 3, timeout=30)
-    assert "works only by ignoring the identity" in cluster.wait_leader().cli("status", token=cluster.root_token).stdout
-    aws.denied.clear()
-    wait_for("the findings end", lambda: not falling_back(cluster.wait_leader()), timeout=30)
+def diagnosis(node: Node) -> dict[str, tuple[str, str]]:
+    """The status and message of each check of the seal, by the program under test in the node's environment."""
+    done = node.cli("operator", "diagnose", f"-config={node.config_file}", "-format=json", env=node.env, binary=node.default_binary())
+    seal, = (group for group in json.loads(done.stdout)["children"] if group["name"] == "Check Seal")
+    assert (done.returncode == 1) == (seal["status"] == "fail"), done.stdout
+    return {check["name"]: (check["status"], check["message"]) for check in seal["children"]}
 
 
-@pytest.mark.exhaustive
-def test_a_role_that_cannot_encrypt_has_the_finding_until_it_can(nodes: Any, aws: KmsAndSts) -> None:
-    aws.denied = {("role.sealer", "Encrypt")}
-    node = node_with(nodes, aws, ROLE, CHECK_OFTEN)
+def with_data(node: Node) -> Node:
     node.start()
     initialise(node)
-    wait_for("it has the finding", lambda: falling_back(node), timeout=30)
-    aws.denied.clear()
-    wait_for("the finding ends", lambda: not falling_back(node), timeout=30)
+    node.wait_active()
+    node.root.write("sys/mounts/kv", type="kv").ok(204)
+    for number in range(20):
+        node.root.write(f"kv/{number}", x=str(number)).ok(204)
+    return node
 
 
-def test_a_fallback_does_not_move_the_unseal_key_to_the_key_that_the_alias_names_for_the_role(nodes: Any, aws: KmsAndSts) -> None:
-    aws.denied, aws.aliases["role.sealer"] = {("role.sealer", "Decrypt")}, "k2"
-    node = node_with(nodes, aws, {})
-    node.start()
-    keys = initialise(node)
-    restart_with(node, aws.stanza(**ROLE))
+def stored_values(node: Node) -> list[str]:
     wait_open(node)
-    nonce = begin(node, secret_shares=1, secret_threshold=1)
-    node.api("PUT", "sys/rekey/update", keys.root_token, key=keys.shares[0], nonce=nonce).ok(200)
-    assert {call.principal for call in aws.kms_calls()} == {"machine"}
+    return [node.root.read(f"kv/{number}").ok(200).data["x"] for number in range(20)]
 
 
-def test_a_throttled_call_does_not_move_the_unseal_key_to_the_machines_key(nodes: Any, aws: KmsAndSts, monkeypatch: pytest.MonkeyPatch) -> None:
-    aws.aliases["role.sealer"], answer = "k2", aws._kms
-    node = node_with(nodes, aws, ROLE)
-    node.start()
-    keys = initialise(node)
-
-    def throttle(request: Any) -> dict[str, Any]:
-        reply = answer(request)
-        if aws.calls[-1].action == "Encrypt" and aws.calls[-1].principal == "role.sealer":
-            raise Refused("Throttling")
-        return reply
-    monkeypatch.setattr(aws, "_kms", throttle)
-    nonce = begin(node, secret_shares=1, secret_threshold=1)
-    assert "Throttling" in node.api("PUT", "sys/rekey/update", keys.root_token, key=keys.shares[0], nonce=nonce).errors[0]
-    assert {call.principal for call in aws.kms_calls()} == {"role.sealer"}
+def break_choices(aws: KmsAndSts) -> None:
+    aws.denied = {("machine", "AssumeRole"), ("role.sealer", "Encrypt"), ("role.sealer", "Decrypt")}
+    aws.dead_hosts = {f"kms-fips.{REGION}.amazonaws.com", f"kms.{REGION}.api.aws"}
 
 
-def test_the_unseal_key_stays_with_its_kms_key_while_an_earlier_version_is_a_member(nodes: Any, aws: KmsAndSts, tmp_path: pathlib.Path) -> None:
-    aws.aliases["role.sealer"] = "k2"
-    cluster = AutoUnsealed(tmp_path / "cluster", nodes.authority, binary=released.binary(BEFORE_2_6), is_steady=True,
-                           **configure(aws, Identity("", ROLE, {})))
-    nodes.made.append(cluster)
-    old = cluster.ready().wait_leader()
-    upgraded = cluster.standbys()
-    for node in upgraded:
-        node.binary = node.default_binary()
-        node.restart()
-        wait_for(f"{node.name} unseals", lambda node=node: not node.status()["sealed"])
-    old.stop()
-    says(cluster.wait_leader(), "moving the unseal key to another KMS key")
-    assert not any("the unseal key was replaced" in node.process.text_since_start() for node in upgraded)
+def names_in(error: str) -> set[str]:
+    return set(error.partition('seal "awskms" with ')[2].partition(":")[0].split(", "))
 
 
-def test_a_role_that_fails_slowly_is_not_tried_at_each_call(nodes: Any, aws: KmsAndSts, monkeypatch: pytest.MonkeyPatch) -> None:
-    tries: list[float] = []
-
-    def hang(request: object) -> bytes:
-        tries.append(time.monotonic())
-        time.sleep(2)
-        raise Refused("AccessDenied")
-    node = node_with(nodes, aws, {})
-    node.start()
-    keys = initialise(node)
-    monkeypatch.setattr(aws, "_sts", hang)
-    restart_with(node, aws.stanza(**ROLE))
-    wait_open(node)
-    n_tries, nonce = len(tries), begin(node, secret_shares=1, secret_threshold=1)
-    node.api("PUT", "sys/rekey/update", keys.root_token, key=keys.shares[0], nonce=nonce).ok(200)
-    assert len(tries) == n_tries > 0
-
-
-def test_if_both_identities_fail_the_error_has_both_reasons(nodes: Any, aws: KmsAndSts) -> None:
-    aws.denied = {("machine", "AssumeRole"), ("machine", "Encrypt")}
-    node = node_with(nodes, aws, ROLE)
+@pytest.mark.parametrize("settings, env, reason", UNUSABLE)
+def test_a_seal_that_cannot_be_used_as_configured_calls_kms_in_no_other_way(
+        nodes: Any, aws: KmsAndSts, settings: dict[str, str], env: dict[str, str], reason: str) -> None:
+    break_choices(aws)
+    node = node_with(nodes, aws, settings, env)
     node.start()
     error, = node.api("PUT", "sys/init", recovery_shares=1, recovery_threshold=1).errors
-    assert "cannot take on" in error and "KMS refuses: AccessDeniedException" in error
+    assert reason in error and names_in(error) == {name for name, value in ({"endpoint": aws.url} | settings | env).items() if value}
+    assert not aws.kms_calls() and not node.status()["initialized"]
+
+
+@pytest.mark.parametrize("settings, env, reason", [UNUSABLE[0], *(pytest.param(*case, marks=pytest.mark.exhaustive) for case in UNUSABLE[1:])])
+def test_a_node_that_depended_on_the_fallback_stays_sealed_until_the_setting_is_removed(
+        nodes: Any, aws: KmsAndSts, settings: dict[str, str], env: dict[str, str], reason: str) -> None:
+    break_choices(aws)
+    node = with_data(node_with(nodes, aws, settings, env, binary=released.binary(WITH_FALLBACK)))
+    assert {call.principal for call in aws.kms_calls()} == {"machine"}
+    status, message = diagnosis(node)["Check Automatic Unsealing"]
+    assert status == "fail" and reason in message and names_in(message) >= {*settings, *env} - {"endpoint"}
+
+    node.stop()
+    aws.calls.clear()
+    node.binary = node.default_binary()
+    node.start()
+    says(node, f"cannot unseal yet: {message.partition(reason)[0]}{reason}")
+    assert node.status()["sealed"] and not aws.kms_calls()
+
+    node.env = {name: value for name, value in node.env.items() if name not in env}
+    restart_with(node, aws.stanza())
+    assert stored_values(node) == list(map(str, range(20)))
+    assert {status for status, _ in diagnosis(node).values()} == {"ok"}
+
+
+def test_diagnose_fails_if_a_role_can_use_its_own_key_but_not_the_one_of_the_data(nodes: Any, aws: KmsAndSts) -> None:
+    aws.denied = {("machine", "AssumeRole")}
+    node = with_data(node_with(nodes, aws, ROLE, binary=released.binary(WITH_FALLBACK)))
+    aws.denied, aws.aliases["role.sealer"] = {("role.sealer", "k1")}, "k2"
+    node.restart()
+    wait_open(node)
+    wait_for("the state's file has the key", lambda: diagnosis(node)["Check Stored Unseal Key"][0] != "skipped", timeout=30)
+    checks = diagnosis(node)
+    assert [status for status, _ in checks.values()] == ["ok", "fail"]
+    assert "role_arn" in names_in(checks["Check Stored Unseal Key"][1])
+    node.binary = node.default_binary()
+    node.restart()
+    says(node, 'cannot unseal yet: seal "awskms" with role_arn, endpoint: KMS refuses')

@@ -51,7 +51,8 @@ def test_while_kms_cannot_be_reached_it_stays_sealed_and_says_why(node, kms):
     node.stop()
     node.config_extra = kms.stanza(key_id, endpoint="http://127.0.0.1:9")
     node.start()
-    wait_for("it says so", lambda: "cannot unseal yet: seal \"awskms\": cannot reach http://127.0.0.1:9/" in node.process.text())
+    wait_for("it says so", lambda: "cannot unseal yet: seal \"awskms\" with access_key, secret_key, endpoint: cannot reach http://127.0.0.1:9/"
+             in node.process.text())
     assert node.status()["sealed"] is True
     node.stop()
     node.config_extra = kms.stanza(key_id)

@@ -44,7 +44,7 @@ function aboutRestore({since, summary = "", leases = [], tokens = 0, forced_prom
 
 const TITLES = {snapshot_failing: "Backups fail", certificate_expiring: "A certificate needs renewal", disk_filling: "A disk is filling up",
   clock_skewed: "The clock is off", recovery_keys_missing: "Recovery keys are missing", library_missing: "A library is missing",
-  seal_fallback: "A seal ignores its AWS settings", external_key_failing: "A CA key cannot sign"};
+  external_key_failing: "A CA key cannot sign"};
 
 /** Converts the findings that the nodes report themselves, about gradual failures. A quarantine has its own check. */
 const fromServer = ({findings = []}) => findings.filter(({kind}) => kind !== "quarantine").map(({kind, node_id: node, subject, message}) =>

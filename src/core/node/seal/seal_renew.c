@@ -8,7 +8,6 @@
 #include <string.h>
 
 #include "base/encoding.h"
-#include "base/format.h"
 #include "base/json.h"
 #include "base/log.h"
 #include "base/pool.h"
@@ -285,22 +284,6 @@ static bool was_unsealed_by_people(struct core *core, const json_t *config)
     return was;
 }
 
-static int require_seal_identities(struct request *req, void *arg)
-{
-    (void)arg;
-    return request_require_format(req, FORMAT_2_6, "moving the unseal key to another KMS key");
-}
-
-/* Members before FORMAT_2_6 ignore a seal's identity, so its alias may name a key that they cannot use. */
-static int check_members_can_follow(struct core *core, uint64_t epoch, struct err *err)
-{
-    const struct seals seals = seals_configured(core);
-    for (size_t i = 0; i < seals.n; i++)
-        if (seals.all[i].type->is_falling_back != NULL)
-            return request_run_internal(core, epoch, require_seal_identities, NULL, err);
-    return OK;
-}
-
 static int renew_if_behind(struct core *core, uint64_t epoch, bool *ret_is_behind, struct err *err)
 {
     bool is_old = false;
@@ -312,8 +295,6 @@ static int renew_if_behind(struct core *core, uint64_t epoch, bool *ret_is_behin
         rc = OK;
     *ret_is_behind = !can_decrypt || is_old || copies_are_behind(core, epoch, config);
     note_behind(core, config, *ret_is_behind);
-    if (rc == OK && can_decrypt && is_old)
-        rc = check_members_can_follow(core, epoch, err);
     if (rc == OK && *ret_is_behind && !is_approved)
         rc = seal_peers_check_drop(core, config, dropped_copies(core, config, can_decrypt), true, err);
     if (rc == OK && *ret_is_behind)
