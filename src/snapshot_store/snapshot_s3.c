@@ -19,8 +19,8 @@
 #define PART_SIZE    (UINT64_C(64) << 20) /* what is not larger goes as a whole */
 #define PART_MIN     (UINT64_C(5) << 20)  /* S3 takes no smaller ones, but for the last */
 #define PARTS_MAX    10000
-#define TRIES        4         /* of a part */
-#define PAUSE_MS     500       /* after the first; doubles */
+#define TRIES        4   /* of a part */
+#define PAUSE_MS     500 /* after the first; doubles */
 #define ALNUM        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"
 #define REGION_CHARS "abcdefghijklmnopqrstuvwxyz0123456789-"
 #define BUCKET_CHARS "abcdefghijklmnopqrstuvwxyz0123456789.-"
@@ -78,7 +78,7 @@ struct aws_account s3_account(const json_t *config)
                                 .session_token = text_of(config, "aws_session_token"),
                                 .region = json_str(config, "aws_s3_region", S3_REGION),
                                 .s3_endpoint = text_of(config, "aws_s3_endpoint"),
-                                .uses_endpoint_variables = json_flag(config, AUTO_USES_ENDPOINT_VARIABLES, false),
+                                .uses_endpoint_variables = true,
                                 .host = HOST_UNRESTRICTED};
 }
 
@@ -88,13 +88,12 @@ static bool is_ip_address(const char *host)
     return host[0] == '[' || strchr(":/", host[strspn(host, "0123456789.")]) != NULL;
 }
 
-void s3_base(const json_t *config, char ret[AUTO_URL_MAX])
+static void base_at(const struct aws_account *account, const json_t *config, char ret[AUTO_URL_MAX])
 {
-    const struct aws_account account = s3_account(config);
     const char *bucket = text_of(config, "aws_s3_bucket"), *prefix = text_of(config, "path_prefix");
     struct aws_target target;
     ret[0] = '\0';
-    if (aws_target_of(&account, AWS_S3, &target, NULL) != OK)
+    if (aws_target_of(account, AWS_S3, &target, NULL) != OK)
         return; /* s3_run() reports it */
     const char *host = without_scheme(target.url);
     bool is_plain = json_flag(config, "aws_s3_disable_tls", false) || strncmp(target.url, "http://", 7) == 0;
@@ -105,6 +104,28 @@ void s3_base(const json_t *config, char ret[AUTO_URL_MAX])
     snprintf(ret, AUTO_URL_MAX, "%s://%s%s%s%s%s%s%s", is_plain ? "http" : "https", by_path ? "" : bucket,
              by_path ? "" : ".", host, by_path ? bucket : "", by_path ? "/" : "", prefix,
              len > 0 && prefix[len - 1] != '/' ? "/" : "");
+}
+
+void s3_base(const json_t *config, char ret[AUTO_URL_MAX])
+{
+    const struct aws_account account = s3_account(config);
+    base_at(&account, config, ret);
+}
+
+/* A variable may be meant for another service. It must not divert the backups that have gone to AWS so far. */
+static int check_not_diverted(const struct auto_job *job, struct err *err)
+{
+    struct aws_account account = s3_account(job->config);
+    char base[AUTO_URL_MAX], plain[AUTO_URL_MAX];
+    base_at(&account, job->config, base);
+    account.uses_endpoint_variables = false;
+    base_at(&account, job->config, plain);
+    if (strcmp(base, plain) == 0 || strncmp(text_of(job->status, "last_url"), plain, strlen(plain)) != 0)
+        return OK;
+    return err_set(err, ERR_INVALID,
+                   "choose a host with aws_s3_endpoint: the last snapshot went to %.150s, but the server's "
+                   "AWS_ENDPOINT_URL or AWS_USE_ variables lead to %.150s",
+                   plain, base);
 }
 
 static void url(const json_t *config, const char *file_name, char ret[AUTO_URL_MAX])
@@ -217,12 +238,15 @@ static int put(struct auto_job *job, struct err *err)
 {
     struct upload upload = {.job = job, .part_size = failpoint("s3.small_parts") ? PART_MIN : PART_SIZE};
     struct s3_answer answer;
+    int rc = check_not_diverted(job, err);
+    if (rc != OK)
+        return rc;
     url(job->config, job->file_name, upload.address);
     const struct s3_request whole = {.action = S3_PUT, .address = upload.address, .file = &job->file};
     bool is_small = job->file.size <= upload.part_size && !failpoint("s3.always_in_parts");
     if (job->file.size / PARTS_MAX >= upload.part_size)
         upload.part_size = job->file.size / PARTS_MAX + 1;
-    int rc = is_small ? s3_run(job, &whole, &answer, err) : put_in_parts(&upload, err);
+    rc = is_small ? s3_run(job, &whole, &answer, err) : put_in_parts(&upload, err);
     buf_close(&upload.list);
     if (rc == OK)
         s3_note_saved(job);

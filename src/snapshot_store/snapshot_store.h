@@ -15,8 +15,6 @@
 #define AUTO_URL_MAX 4096
 /* Of the status: addresses of runs without a confirmed end, the oldest first. Each may hold a whole snapshot. */
 #define AUTO_LEFT "left"
-/* Of a configuration: it was created in format 8 or later, so AWS's variables may choose its endpoint. */
-#define AUTO_USES_ENDPOINT_VARIABLES "uses_endpoint_variables"
 
 /* One snapshot that is to be put somewhere. */
 struct auto_job {

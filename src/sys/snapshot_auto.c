@@ -43,12 +43,12 @@ int sys_snapshot_auto_read(struct request *req)
     int rc = snapshot_auto_read(req, capture(req, "name"), &config);
     if (rc != OK)
         return rc;
-    json_t *shown = json_copy(config);
+    json_t *shown = json_object();
+    for (const struct field *field = sys_snapshot_auto_fields; field->name != NULL; field++)
+        if ((field->flags & FIELD_SENSITIVE) == 0 && json_object_get(config, field->name) != NULL)
+            json_object_set(shown, field->name, json_object_get(config, field->name));
     json_decref(config);
     json_object_del(shown, "aws_access_key_id");
-    json_object_del(shown, "aws_secret_access_key");
-    json_object_del(shown, "aws_session_token");
-    snapshot_auto_hide_marks(shown);
     reply_data(req, shown);
     return OK;
 }

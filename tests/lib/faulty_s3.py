@@ -69,6 +69,7 @@ class FaultyS3(Service):
         return self.objects[url.partition("/backups/")[2]]
 
     def respond(self, request: Request) -> Response:
+        request.path = re.sub(r"^http://[^/]*", "", request.path)  # as a proxy
         path, _, query = request.path.partition("?")
         key, form = path.removeprefix("/backups/"), dict(parse_qsl(query, keep_blank_values=True))
         try:

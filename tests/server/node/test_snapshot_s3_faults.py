@@ -131,7 +131,7 @@ def test_a_completion_may_take_over_a_minute_while_s3_sends_blanks(nodes: Any, s
 
 # ---- Retention ----
 
-@pytest.mark.parametrize("saved_by", ["0c1b5559", pytest.param(None, marks=pytest.mark.exhaustive)])
+@pytest.mark.parametrize("saved_by", [pytest.param("0c1b5559", marks=pytest.mark.upgrades), None])
 def test_a_restored_snapshot_stays_until_retain_newer_ones_are_saved(nodes: Any, s3: FaultyS3, saved_by: str | None) -> None:
     node = nodes.released(saved_by) if saved_by else started(nodes)
     restored = run(node, s3)["last_snapshot_url"]
@@ -174,29 +174,43 @@ def endpoint_variable(s3: FaultyS3) -> dict[str, str]:
     return {"AWS_ENDPOINT_URL_S3": s3.url, "https_proxy": "http://127.0.0.1:1", "no_proxy": "127.0.0.1"}
 
 
+@pytest.mark.parametrize("created_by", [released.PREVIOUS, None])
+def test_a_schedule_without_an_endpoint_follows_the_variable(nodes: Any, s3: FaultyS3, created_by: str | None) -> None:
+    node = nodes.released(created_by, env=endpoint_variable(s3)) if created_by else started(nodes, **endpoint_variable(s3))
+    first = run(node, s3, **WITHOUT_ENDPOINT)["last_snapshot_url"]
+    node.upgrade()
+    assert [first, run(node, s3, **WITHOUT_ENDPOINT)["last_snapshot_url"]] == s3.urls("a")
+    assert set(node.root.read(f"{CONFIG}/a").ok(200).data) == {*s3.config("a"), "retain", "file_prefix"} - {"aws_access_key_id", "aws_secret_access_key"}
+
+
 @pytest.mark.exhaustive
-def test_a_schedule_that_is_created_beside_an_older_member_ignores_the_endpoint_variable(nodes: Any, s3: FaultyS3) -> None:
-    cluster = nodes.cluster(3, binary=released.binary("0c1b5559"), env=endpoint_variable(s3)).ready()
-    newer = cluster.standbys()[0]
+def test_a_leader_of_the_previous_release_saves_a_new_schedule_at_the_same_place(nodes: Any, s3: FaultyS3) -> None:
+    cluster = nodes.cluster(3, binary=released.binary(released.PREVIOUS), env=endpoint_variable(s3)).ready()
+    newer, older = cluster.standbys()
     newer.binary = newer.default_binary()
     newer.restart()
     newer.unseal()
-    cluster.hand_over(newer)
-    assert "cannot reach S3" in run(newer, s3, **WITHOUT_ENDPOINT)["last_snapshot_error"]
+    urls = []
+    for leader in newer, older:
+        cluster.hand_over(leader)
+        urls.append(run(leader, s3, **WITHOUT_ENDPOINT)["last_snapshot_url"])
+    assert urls == s3.urls("a")
 
 
-def test_only_a_schedule_that_is_created_after_the_upgrade_follows_the_endpoint_variable(nodes: Any, s3: FaultyS3) -> None:
-    node = nodes.node(binary=released.binary("0c1b5559"), env=endpoint_variable(s3))
-    node.start()
-    assert "cannot reach S3" in run(node.ready(), s3, **WITHOUT_ENDPOINT)["last_snapshot_error"]
-    node.upgrade()
-    assert "cannot reach S3" in run(node, s3, **WITHOUT_ENDPOINT)["last_snapshot_error"]
-
-    def create_again() -> str:  # the cluster raises its format shortly after the upgrade
-        node.root.delete(f"{CONFIG}/a").ok(204)
-        return str(run(node, s3, **WITHOUT_ENDPOINT)["last_snapshot_url"])
-    assert [wait_for("a new schedule saves", create_again)] == s3.urls("a")
-    assert set(node.root.read(f"{CONFIG}/a").ok(200).data) < {*s3.config("a"), "retain", "file_prefix"}
+@pytest.mark.parametrize("saved_by", [pytest.param("0c1b5559", marks=pytest.mark.upgrades), None])
+def test_a_variable_does_not_divert_a_schedule_that_has_saved_at_aws(nodes: Any, s3: FaultyS3, saved_by: str | None) -> None:
+    at_aws = {"aws_s3_endpoint": "", "aws_s3_disable_tls": True}
+    with FaultyS3() as other:
+        env = {"http_proxy": s3.url, "no_proxy": "127.0.0.1"}  # so `s3` answers for AWS's host
+        variable = {"AWS_ENDPOINT_URL": other.url}
+        node = nodes.released(saved_by, env=env | variable) if saved_by else started(nodes, **env)
+        assert run(node, s3, **at_aws)["last_snapshot_url"].startswith(f"http://s3.{REGION}.amazonaws.com/backups/")
+        node.env |= variable
+        node.upgrade()
+        for _ in range(2):
+            assert "choose a host with aws_s3_endpoint" in run(node, s3, **at_aws)["last_snapshot_error"]
+        assert run(node, s3, **at_aws | {"aws_s3_endpoint": f"s3.{REGION}.amazonaws.com"})["last_snapshot_error"] == ""
+        assert (len(s3.objects), other.objects) == (2, {})
 
 
 @pytest.mark.exhaustive

@@ -41,18 +41,12 @@ int snapshot_auto_read(struct request *req, const char *name, json_t **ret_confi
 
 /* ---- Writing ---- */
 
-/* Schedules from before 2.6 ignored AWS's endpoint variables, and must go on saving where they did. */
 json_t *snapshot_auto_new(struct request *req)
 {
     json_t *config = json_pack("{s:i, s:s}", "retain", 1, "file_prefix", FILE_PREFIX);
-    if (request_format(req) >= FORMAT_2_6)
-        json_object_set_new(config, AUTO_USES_ENDPOINT_VARIABLES, json_true());
+    if (request_format(req) < FORMAT_2_7) /* without it, a leader of 2.6.0 would save at AWS's default host */
+        json_object_set_new(config, "uses_endpoint_variables", json_true());
     return config;
-}
-
-void snapshot_auto_hide_marks(json_t *config)
-{
-    json_object_del(config, AUTO_USES_ENDPOINT_VARIABLES);
 }
 
 static int check_file_prefix(struct request *req, const char *prefix)
@@ -100,8 +94,7 @@ static int check_alone(struct request *req, const char *name, const json_t *conf
     if (rc != OK)
         return rc;
     request_own(req, names);
-    json_array_foreach(names, i, other)
-    {
+    json_array_foreach(names, i, other) {
         const char *other_name = json_string_value(other);
         if (strcmp(other_name, name) == 0)
             continue;
@@ -171,8 +164,7 @@ int snapshot_auto_probe(struct request *req)
     request_own(req, configs);
     int rc = read_all(req, configs);
     txn_release(req->txn);
-    json_object_foreach(configs, name, config)
-    {
+    json_object_foreach(configs, name, config) {
         const struct auto_place *place = auto_place_find(json_str(config, "storage_type", ""));
         struct err err = {0};
         if (place != NULL && place->probe != NULL && place->probe(config, &err) != OK)

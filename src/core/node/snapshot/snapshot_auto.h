@@ -25,8 +25,6 @@ int snapshot_auto_list(struct request *req, json_t **ret_names) MUST_CHECK;
 int snapshot_auto_read(struct request *req, const char *name, json_t **ret_config) MUST_CHECK;
 /* The defaults of a new configuration; a new reference. */
 json_t *snapshot_auto_new(struct request *req);
-/* Removes the members that are not settings. */
-void snapshot_auto_hide_marks(json_t *config);
 /* Checks it, all but whether it works. ERR_INVALID. */
 int snapshot_auto_write(struct request *req, const char *name, const json_t *config) MUST_CHECK;
 /* What was saved stays where it is. */
