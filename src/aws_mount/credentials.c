@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "aws_mount/aws_mount.h"
-#include "base/format.h"
 #include "base/json.h"
 #include "core/engine/mount_token.h"
 #include "core/engine/root_rotation.h"
@@ -50,7 +49,7 @@ static int check_role(struct request *req, const json_t *config)
         return fail(req, ERR_INVALID, "missing required 'role_arn' when 'identity_token_audience' is set");
     if (strncmp(arn, "arn:", 4) != 0 || strstr(arn, ":role/") == NULL)
         return fail(req, ERR_INVALID, "role_arn is not an ARN of a role");
-    return request_require_format(req, FORMAT_EVENTS, "identity_token_audience");
+    return OK;
 }
 
 static int take_role(struct request *req, json_t *config)
@@ -61,10 +60,10 @@ static int take_role(struct request *req, json_t *config)
     if (!has_setting(config, "role_arn") && !has_setting(config, "identity_token_audience"))
         return OK;
     int rc = check_role(req, config);
-    if (rc == OK && !has_setting(config, "identity_token_audience"))
-        return request_require_format(req, FORMAT_2_2, "role_arn without identity_token_audience");
+    if (rc != OK || !has_setting(config, "identity_token_audience"))
+        return rc;
     bool is_given = field_given(req, "role_arn") || field_given(req, "identity_token_audience");
-    return rc == OK && is_given ? mount_token_prepare(req, json_str(config, "identity_token_audience", "")) : rc;
+    return is_given ? mount_token_prepare(req, json_str(config, "identity_token_audience", "")) : OK;
 }
 
 int aws_mount_take_credentials(struct request *req, json_t *config)

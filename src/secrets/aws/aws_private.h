@@ -102,7 +102,6 @@ int aws_sts_limit_by_groups(struct request *req, struct aws_client *client, cons
 struct aws_session_order {
     const char *role_name, *credential_type;
     const json_t *role, *config;
-    const char *name_type;           /* .Type in the template, for an assumed role */
     char suffix[AWS_SUFFIX_LEN + 1]; /* makes the name of a revocable session unique; else "" */
 };
 
@@ -111,11 +110,6 @@ int aws_session_add_caller(struct request *req, const struct aws_session_order *
                            struct aws_params *params) MUST_CHECK;
 /* Checks the identity templates in a request that writes a role. */
 int aws_session_check_templates(struct request *req) MUST_CHECK;
-/* Takes session_name_type into the stored configuration, before the request's other fields are. */
-int aws_session_name_configure(struct request *req, json_t *config) MUST_CHECK;
-/* Whether releases have named sessions differently with this template. Its record does not say which one used it. */
-bool aws_session_name_is_ambiguous(const json_t *config);
-void aws_session_name_warn(struct request *req);
 
 /* ---- sts_lease.c: the engine's revoke() and revoke_warnings() for a session ---- */
 

@@ -36,8 +36,7 @@ const struct field aws_config_root_fields[] = {
      "unique, and can use .DisplayName, .PolicyName (the role) and .Type: STS for federation_token, otherwise IAM. "
      "Default: vault-TIME-RANDOM and vault-WHO-ROLE-TIME-RANDOM respectively."},
     {"session_name_type", FIELD_LINE,
-     "The .Type with which username_template names sessions of assumed roles: IAM (default) or STS. For a template "
-     "that an earlier version stored, the default is to try IAM, and then STS if AWS refuses the name.",
+     "The .Type with which username_template names sessions of assumed roles: IAM (default) or STS.",
      .choices = "IAM STS"},
     WEB_IDENTITY_FIELDS,
     ROOT_ROTATION_FIELDS,
@@ -125,8 +124,6 @@ int aws_config_root_read(struct request *req)
         return rc;
     json_object_del(config, "secret_key");
     json_object_del(config, AWS_REGION_MARK);
-    if (aws_session_name_is_ambiguous(config))
-        aws_session_name_warn(req);
     json_object_set_new(config, "username_template", json_string(aws_config_template(config)));
     rc = root_rotation_show(req, AWS_ROOT, config);
     reply_data(req, json_incref(config));
@@ -163,6 +160,17 @@ static int check_key_is_whole(struct request *req, const char *stored_key)
     return is_half ? fail(req, ERR_INVALID, "access_key and secret_key must be given together") : OK;
 }
 
+static int take_session_name_type(struct request *req, json_t *config)
+{
+    const char *type = field_str(req, "session_name_type", NULL);
+    if (type == NULL)
+        return OK;
+    if (*type != '\0' && strcmp(type, "IAM") != 0 && strcmp(type, "STS") != 0)
+        return fail(req, ERR_INVALID, "session_name_type must be IAM or STS");
+    json_object_set_new(config, "session_name_type", json_string(*type != '\0' ? type : "IAM"));
+    return OK;
+}
+
 static void take_fields(struct request *req, json_t *config)
 {
     static const char *const lists[] = {"sts_fallback_endpoints", "sts_fallback_regions"};
@@ -185,7 +193,7 @@ static const char *omitted_settings(struct request *req, const json_t *config)
 {
     json_t *defaults = json_read(usual, sizeof usual - 1);
     request_own(req, defaults);
-    json_object_set_new(defaults, "session_name_type", json_string("IAM")); /* a new template brings it along */
+    json_object_set_new(defaults, "session_name_type", json_string("IAM"));
     return settings_omitted(req, config, defaults);
 }
 
@@ -196,7 +204,7 @@ int aws_config_root_write(struct request *req)
     if (rc == OK)
         rc = aws_region_mark_if_new(req, config);
     if (rc == OK)
-        rc = aws_session_name_configure(req, config);
+        rc = take_session_name_type(req, config);
     if (rc != OK)
         return rc;
     const char *stored_key = arena_strdup(&req->arena, json_str(config, "access_key", ""));

@@ -9,7 +9,6 @@
 
 #include "aws/identity.h"
 #include "aws/partition.h"
-#include "base/format.h"
 #include "base/json.h"
 #include "secrets/aws/aws_private.h"
 
@@ -46,7 +45,7 @@ const char *aws_region_of(struct request *req, const json_t *config)
 int aws_region_mark_if_new(struct request *req, json_t *config)
 {
     int rc = mount_has(req, "config/root");
-    if (rc == ERR_NOTFOUND && request_format(req) >= FORMAT_2_2)
+    if (rc == ERR_NOTFOUND)
         json_object_set_new(config, AWS_REGION_MARK, json_true());
     return rc == ERR_NOTFOUND ? OK : rc;
 }

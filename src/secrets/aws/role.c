@@ -2,7 +2,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/format.h"
 #include "base/json.h"
 #include "core/engine/lease.h"
 #include "core/engine/record.h"
@@ -41,31 +40,11 @@ const struct field aws_role_fields[] = {
     {0},
 };
 
-/* How a role is stored, and what stands where nothing was given. Reading it back shows the same. */
-static const struct {
-    const char *name;
-    enum field_type type;
-} parts[] = {
-    {"policy_arns", FIELD_LIST},     {"role_arns", FIELD_LIST},
-    {"iam_groups", FIELD_LIST},      {"iam_tags", FIELD_KV},
-    {"session_tags", FIELD_KV},      {"default_sts_ttl", FIELD_DURATION},
-    {"max_sts_ttl", FIELD_DURATION}, {"policy_document", FIELD_STRING},
-    {"user_path", FIELD_STRING},     {"permissions_boundary_arn", FIELD_STRING},
-    {"external_id", FIELD_STRING},   {"mfa_serial_number", FIELD_STRING},
-};
-
-static json_t *role_new(void)
-{
-    json_t *role = json_object();
-    json_object_set_new(role, "credential_types", json_array());
-    for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
-        json_t *nothing = parts[i].type == FIELD_STRING     ? json_string("")
-                          : parts[i].type == FIELD_DURATION ? json_integer(0)
-                                                            : json_null();
-        json_object_set_new(role, parts[i].name, nothing);
-    }
-    return role;
-}
+/* A role with nothing set, as it is stored and read. The fields that are not here are left out while they are unset. */
+static const char unset_role[] =
+    "{\"credential_types\": [], \"policy_arns\": null, \"role_arns\": null, \"iam_groups\": null, \"iam_tags\": null,"
+    "\"session_tags\": null, \"default_sts_ttl\": 0, \"max_sts_ttl\": 0, \"policy_document\": \"\","
+    "\"user_path\": \"\", \"permissions_boundary_arn\": \"\", \"external_id\": \"\", \"mfa_serial_number\": \"\"}";
 
 const struct record_kind aws_role_records = {.dir = "roles/"};
 
@@ -105,13 +84,6 @@ int aws_role_read(struct request *req)
 
 /* ---- Writing ---- */
 
-static json_t *value_given(struct request *req, size_t part)
-{
-    json_t *value = field_json(req, parts[part].name);
-    bool is_collection = json_is_array(value) || json_is_object(value);
-    return is_collection && json_array_size(value) + json_object_size(value) == 0 ? json_null() : json_incref(value);
-}
-
 /* What Vault's first version took: `policy`, or one `arn`, and no credential type. */
 static void take_old_form(struct request *req, json_t *role)
 {
@@ -131,6 +103,25 @@ static void take_old_form(struct request *req, json_t *role)
         json_object_set_new(role, "credential_types", types);
 }
 
+static void take_fields(struct request *req, json_t *role)
+{
+    json_t *unset = json_read(unset_role, sizeof unset_role - 1);
+    request_own(req, unset);
+    for (const struct field *field = aws_role_fields; field->name != NULL; field++) {
+        const char *name = field->name;
+        if (!field_given(req, name) || (field->flags & FIELD_OBSOLETE) != 0)
+            continue;
+        if (strcmp(name, "credential_type") == 0)
+            json_object_set_new(role, "credential_types", json_pack("[O]", field_json(req, name)));
+        else if (aws_role_has(req->fields, name))
+            json_object_set(role, name, field_json(req, name));
+        else if (json_object_get(unset, name) != NULL)
+            json_object_set(role, name, json_object_get(unset, name));
+        else
+            json_object_del(role, name);
+    }
+}
+
 static int take_policy_document(struct request *req, json_t *role)
 {
     const char *document = json_str(role, "policy_document", ""), *compact;
@@ -144,47 +135,15 @@ static int take_policy_document(struct request *req, json_t *role)
     return OK;
 }
 
-/* An older leader would not limit a session by its groups, nor move a user's expiry at a renewal. */
-static int check_members_know(struct request *req, const json_t *role)
-{
-    const json_t *types = json_list_at(role, "credential_types");
-    if (json_array_size(json_list_at(role, "iam_groups")) > 0 && !json_list_has(types, "iam_user"))
-        return request_require_format(req, FORMAT_EVENTS, "iam_groups for a session");
-    return json_flag(role, "expires_in_aws", false) ? request_require_format(req, FORMAT_EVENTS, "expires_in_aws") : OK;
-}
-
-/* Where they cannot apply, they are ignored and not refused: versions before 2.2 accepted such a write. */
-static void take_user_lifetimes(struct request *req, json_t *role)
+/* For sessions they are ignored and not refused, because Vault accepts such a write. */
+static void drop_user_lifetimes(struct request *req, json_t *role)
 {
     static const char *const names[] = {"ttl", "max_ttl", NULL};
-    const char *obstacle = NULL;
-    if (!aws_role_makes(role, "iam_user"))
-        obstacle = "sessions have default_sts_ttl and max_sts_ttl";
-    else if (request_format(req) < FORMAT_2_2)
-        obstacle = "write it again once no node of the cluster runs an older version";
-    optional_fields_into(req, names, role);
     for (const char *const *name = names; *name != NULL; name++) {
-        if (obstacle != NULL && aws_role_has(role, *name))
-            reply_warn(req, "%s is ignored: %s", *name, obstacle);
-        if (obstacle != NULL || !aws_role_has(role, *name))
-            json_object_del(role, *name);
-    }
-}
-
-/* Fields that a member before version 2.2 would ignore. They are stored only while they are set. */
-static int take_newer_fields(struct request *req, json_t *role)
-{
-    static const char *const names[] = {"source_identity", "revoke_sessions", NULL};
-    int rc = aws_session_check_templates(req);
-    take_user_lifetimes(req, role);
-    optional_fields_into(req, names, role);
-    for (const char *const *name = names; rc == OK && *name != NULL; name++) {
         if (aws_role_has(role, *name))
-            rc = request_require_format(req, FORMAT_2_2, *name);
-        else
-            json_object_del(role, *name);
+            reply_warn(req, "%s is ignored: sessions have default_sts_ttl and max_sts_ttl", *name);
+        json_object_del(role, *name);
     }
-    return rc;
 }
 
 /* A role of the old form creates both users and sessions, and then needs both maximums. */
@@ -210,37 +169,33 @@ static int warn_of_foreign_roles(struct request *req, const json_t *role)
     return rc;
 }
 
+static int check_role(struct request *req, json_t *role)
+{
+    struct err err = {0};
+    int rc = aws_session_check_templates(req);
+    if (rc == OK && aws_role_check(role, &err) != OK)
+        rc = fail_with(req, &err);
+    if (rc == OK)
+        rc = check_outlives_token(req, role);
+    if (rc != OK)
+        return rc;
+    aws_role_warn_of_limits(req, role);
+    return json_flag(role, "revoke_sessions", false) ? warn_of_foreign_roles(req, role) : OK;
+}
+
 int aws_role_write(struct request *req)
 {
     const char *path = record_path(req, &aws_role_records, capture(req, "name"));
-    struct err err = {0};
     json_t *role;
-    int rc = mount_get(req, path, &role);
-    if (rc == ERR_NOTFOUND)
-        role = role_new();
-    else if (rc != OK)
-        return rc;
-    request_own(req, role);
-    take_old_form(req, role);
-    if (field_given(req, "credential_type"))
-        json_object_set_new(role, "credential_types", json_pack("[s]", field_str(req, "credential_type", "")));
-    for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
-        if (field_given(req, parts[i].name))
-            json_object_set_new(role, parts[i].name, value_given(req, i));
-    }
-    optional_fields_into(req, (const char *const[]){"expires_in_aws", "outlives_token", NULL}, role);
-    rc = take_policy_document(req, role);
-    if (rc == OK)
-        rc = check_members_know(req, role);
-    if (rc == OK)
-        rc = take_newer_fields(req, role);
+    int rc = mount_get_settings(req, path, unset_role, &role);
     if (rc != OK)
         return rc;
-    if (aws_role_check(role, &err) != OK)
-        return fail_with(req, &err);
-    if ((rc = check_outlives_token(req, role)) != OK)
-        return rc;
-    aws_role_warn_of_limits(req, role);
-    rc = json_flag(role, "revoke_sessions", false) ? warn_of_foreign_roles(req, role) : OK;
+    take_old_form(req, role);
+    take_fields(req, role);
+    if (!aws_role_makes(role, "iam_user"))
+        drop_user_lifetimes(req, role);
+    rc = take_policy_document(req, role);
+    if (rc == OK)
+        rc = check_role(req, role);
     return rc == OK ? mount_put(req, path, role) : rc;
 }

@@ -9,7 +9,6 @@
  */
 #include <string.h>
 
-#include "base/format.h"
 #include "base/json.h"
 #include "base/text.h"
 #include "core/engine/event_outcome.h"
@@ -131,7 +130,7 @@ static int take_given(struct request *req, json_t *role)
         return fail(req, ERR_INVALID, "rotation_period must be a minute or more");
     json_object_set_new(role, "username", json_string(username));
     json_object_set_new(role, "rotation_period", json_integer(period_s));
-    return is_manual ? request_require_format(req, FORMAT_2_2, MANUAL) : OK;
+    return OK;
 }
 
 /* What AWS has refused is not there; what it may have done is gone on with by the lease. */
@@ -152,8 +151,7 @@ static int check_alone(struct request *req, const json_t *role)
     json_t *others = NULL, *other;
     const char *name;
     int rc = static_index_find(req, json_str(role, "id", ""), &others);
-    json_object_foreach(others, name, other)
-    {
+    json_object_foreach(others, name, other) {
         if (strcmp(json_str(other, "id", ""), json_str(role, "id", "")) == 0)
             return fail(req, ERR_INVALID, "the static role %s takes care of %s already", name,
                         json_str(role, "username", ""));

@@ -196,8 +196,7 @@ static int fill(struct request *req, const struct aws_session_order *order, stru
     return fail(req, ERR_INVALID, "role \"%s\" has no credential_type", order->role_name);
 }
 
-/* ret_is_denied, always set: AWS did not allow the role to be assumed. */
-static int issue(struct request *req, const struct aws_session_order *order, bool *ret_is_denied)
+static int issue(struct request *req, const struct aws_session_order *order)
 {
     struct sts_call call = {.params = AWS_PARAMS_INIT, .ttl_s = wanted_ttl_s(req, order->role)};
     aws_param(&call.params, "DurationSeconds", arena_printf(&req->arena, "%lld", (long long)call.ttl_s));
@@ -206,23 +205,9 @@ static int issue(struct request *req, const struct aws_session_order *order, boo
         rc = send(req, order, &call);
     if (rc == OK)
         rc = reply_session(req, order, &call);
-    *ret_is_denied = call.role_arn != NULL && aws_answer_is(&call.answer, "AccessDenied");
     aws_answer_close(&call.answer);
     aws_params_close(&call.params);
     return rc;
-}
-
-/* The role's trust policy may demand the name that an earlier release made of the same template. */
-static int issue_with_either_name(struct request *req, struct aws_session_order *order)
-{
-    bool is_denied;
-    int rc = issue(req, order, &is_denied);
-    if (!is_denied || !aws_session_name_is_ambiguous(order->config) || *field_str(req, "role_session_name", "") != '\0')
-        return rc;
-    req->err = (struct err){0};
-    order->name_type = "STS";
-    aws_session_name_warn(req);
-    return issue(req, order, &is_denied);
 }
 
 int aws_sts_issue(struct request *req, const char *name, const json_t *role, const char *credential_type)
@@ -232,12 +217,8 @@ int aws_sts_issue(struct request *req, const char *name, const json_t *role, con
     if (rc != OK)
         return rc;
     struct aws_session_order order = {
-        .role_name = name,
-        .credential_type = credential_type,
-        .role = role,
-        .config = config,
-        .name_type = strcmp(json_str(config, "session_name_type", ""), "STS") == 0 ? "STS" : "IAM"};
+        .role_name = name, .credential_type = credential_type, .role = role, .config = config};
     if (json_flag(role, "revoke_sessions", false))
         random_base62(order.suffix, AWS_SUFFIX_LEN);
-    return issue_with_either_name(req, &order);
+    return issue(req, &order);
 }

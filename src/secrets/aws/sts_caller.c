@@ -2,7 +2,6 @@
 /* sts_caller.c — identifies the caller in the session of an assumed role: session name, source identity and tags. */
 #include <string.h>
 
-#include "base/format.h"
 #include "base/json.h"
 #include "base/template.h"
 #include "core/engine/identity.h"
@@ -14,44 +13,12 @@
 
 /* ---- The name ---- */
 
-static bool depends_on_type(const char *template)
-{
-    return strstr(template, ".Type") != NULL && strcmp(template, aws_template_default) != 0;
-}
-
-bool aws_session_name_is_ambiguous(const json_t *config)
-{
-    return *json_str(config, "session_name_type", "") == '\0' && depends_on_type(aws_config_template(config));
-}
-
-void aws_session_name_warn(struct request *req)
-{
-    reply_warn(
-        req,
-        "earlier versions differ in the .Type with which username_template names sessions of assumed roles, "
-        "so IAM is tried first, and STS if AWS refuses that name; choose one with session_name_type in config/root");
-}
-
-int aws_session_name_configure(struct request *req, json_t *config)
-{
-    const char *type = field_str(req, "session_name_type", json_str(config, "session_name_type", ""));
-    const char *template = field_str(req, "username_template", "");
-    bool is_new = depends_on_type(template) && strcmp(template, aws_config_template(config)) != 0;
-    if (*type == '\0' && (field_given(req, "session_name_type") || is_new) && request_format(req) >= FORMAT_2_2)
-        type = "IAM";
-    if (*type == '\0')
-        return OK;
-    if (strcmp(type, "IAM") != 0 && strcmp(type, "STS") != 0)
-        return fail(req, ERR_INVALID, "session_name_type must be IAM or STS");
-    json_object_set_new(config, "session_name_type", json_string(type));
-    return request_require_format(req, FORMAT_2_2, "session_name_type");
-}
-
 static int choose_name(struct request *req, const struct aws_session_order *order, const char **ret_name)
 {
     const char *given = field_str(req, "role_session_name", "");
     if (*given == '\0')
-        return aws_name_for(req, order->config, order->role_name, order->name_type, ret_name);
+        return aws_name_for(req, order->config, order->role_name, json_str(order->config, "session_name_type", "IAM"),
+                            ret_name);
     if (strlen(given) < SESSION_NAME_MIN || strlen(given) > SESSION_NAME_MAX)
         return fail(req, ERR_INVALID, "role_session_name must have %d to %d characters", SESSION_NAME_MIN,
                     SESSION_NAME_MAX);
@@ -95,8 +62,7 @@ static int check_template(struct request *req, const char *field, const char *te
     if (rc == OK && filled == NULL)
         return fail(req, ERR_INVALID, "%s: \"%.200s\" is not an identity template, such as {{identity.entity.name}}",
                     field, text);
-    return rc == OK ? request_require_format(req, FORMAT_2_2, arena_printf(&req->arena, "a template in %s", field))
-                    : rc;
+    return rc;
 }
 
 int aws_session_check_templates(struct request *req)

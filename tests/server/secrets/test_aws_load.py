@@ -237,6 +237,7 @@ def test_a_key_is_dead_even_if_its_user_cannot_be_deleted_and_the_rest_follows(r
     wait_for("the user is gone", lambda: not iam.users(), timeout=30)
 
 
+@pytest.mark.upgrades
 def test_leases_of_the_released_version_are_revoked_keys_first(nodes: object, iam: StrictIam) -> None:
     node = nodes.node(binary=released.binary(released.FIRST))
     node.start()
@@ -303,7 +304,7 @@ def test_the_option_is_refused_for_sessions_and_where_aws_has_no_room_for_its_po
 
 
 def test_a_revocation_overtakes_the_rotations_that_are_due(nodes: object, iam: StrictIam) -> None:
-    node = nodes.released("a63f8f64", faults=True)
+    node = nodes.released(released.PREVIOUS, faults=True)
     iam.mount(node.root)
     for number in range(80):
         node.root.write(f"aws/static-roles/s{number}", username=iam.add_user(f"s{number}").name, rotation_period="10m").ok()

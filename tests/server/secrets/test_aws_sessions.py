@@ -286,27 +286,37 @@ def test_revoke_sessions_warns_of_a_role_in_another_account(admin: Client, uniqu
     assert role.arn in warning_of_write(revoke_sessions=True)
 
 
+def test_a_denied_session_is_not_tried_under_another_name(admin: Client, iam: StrictIam, unique: str) -> None:
+    mount(admin, unique, iam.root_config(username_template=TWO_NAMES), iam.roles.add("named", ALLOW_ALL, session_names="sess-*"))
+    before = len(iam.calls())
+    assert "AccessDenied" in admin.read(f"{unique}/creds/r").errors[0] and len(iam.calls()) == before + 1
+    admin.write(f"{unique}/config/root", session_name_type="sts").refused(400, "IAM or STS")
+    admin.write(f"{unique}/config/root", session_name_type="STS").ok(204)
+    assert works(iam, admin.read(f"{unique}/creds/r"))
+
+
 # ---- Data of earlier releases ----
 
+@pytest.mark.upgrades
 @pytest.mark.parametrize(("release", "prefix", "kind"), [("58f3790", "sess", "STS"), ("a75b8110", "sess", "STS"), ("a63f8f64", "user", "IAM")])
-def test_a_trust_policy_on_session_names_is_still_met_after_an_upgrade(nodes: object, iam: StrictIam, release: str, prefix: str, kind: str) -> None:
+def test_session_name_type_gives_the_names_that_an_earlier_release_gave(nodes: object, iam: StrictIam, release: str, prefix: str, kind: str) -> None:
     node = nodes.released(release)
     mount(node.root, "aws", iam.root_config(username_template=TWO_NAMES), iam.roles.add("deploy", ALLOW_ALL, session_names=f"{prefix}-*"))
     old = node.root.read("aws/creds/r").ok(200)
     node.upgrade()
-    assert works(iam, node.root.read("aws/creds/r"))
-    assert "session_name_type" in node.root.read("aws/config/root").warnings[0]
-    wait_for("the setting is accepted", lambda: node.root.write("aws/config/root", session_name_type=kind).status == 204)
     before = len(iam.calls())
-    assert not node.root.read("aws/creds/r").ok(200).warnings and len(iam.calls()) == before + 1
+    assert (node.root.read("aws/creds/r").status == 200) == (kind == "IAM") and len(iam.calls()) == before + 1
+    node.root.write("aws/config/root", session_name_type=kind).ok(204)
+    assert works(iam, node.root.read("aws/creds/r"))
     assert names_end(node.root.write("sys/leases/revoke", lease_id=old.lease_id).headers["X-Coffer-Warning"], session_of(iam, old))
 
 
+@pytest.mark.upgrades
 def test_a_new_mount_takes_the_servers_region_and_an_old_one_keeps_its_own(nodes: object, iam: StrictIam, role: Role) -> None:
     node = nodes.released("a63f8f64", env={"AWS_REGION": "us-gov-west-1"})
     mount(node.root, "old", iam.root_config(region=""), role)
     node.upgrade()
-    wait_for("the new format is in use", lambda: node.root.write("old/config/root", session_name_type="IAM").status != 400)
+    node.root.write("old/config/root", session_name_type="IAM").ok(204)
     mount(node.root, "new", iam.root_config(region=""), role)
     for path in "old", "new":
         node.root.read(f"{path}/creds/r").ok(200)
