@@ -2,7 +2,9 @@
 /* acme_dns.c — see acme_dns.h. */
 #include "secrets/pki/acme/acme_dns.h"
 
+#define CARES_NO_DEPRECATED /* Debian 12's c-ares has only the functions that later versions mark as deprecated */
 #include <ares.h>
+#include <arpa/nameser.h>
 #include <poll.h>
 #include <string.h>
 
@@ -135,40 +137,6 @@ struct search {
     int status;
 };
 
-static void match_txt_record(struct search *search, const unsigned char *text, size_t len)
-{
-    if (text != NULL && len == strlen(search->text) && memcmp(text, search->text, len) == 0)
-        search->has = true;
-}
-
-/* Debian 12's c-ares has only the functions that later versions deprecate. */
-#if ARES_VERSION >= 0x011c00
-
-static void on_texts(void *arg, ares_status_t status, size_t timeouts, const ares_dns_record_t *answer)
-{
-    struct search *search = arg;
-    (void)timeouts;
-    search->status = (int)status;
-    for (size_t i = 0; status == ARES_SUCCESS && i < ares_dns_record_rr_cnt(answer, ARES_SECTION_ANSWER); i++) {
-        const ares_dns_rr_t *record = ares_dns_record_rr_get_const(answer, ARES_SECTION_ANSWER, i);
-        size_t len = 0;
-        if (ares_dns_rr_get_type(record) == ARES_REC_TYPE_TXT) {
-            const unsigned char *text = ares_dns_rr_get_bin(record, ARES_RR_TXT_DATA, &len);
-            match_txt_record(search, text, len);
-        }
-    }
-}
-
-static void ask_for_texts(ares_channel channel, const char *name, struct search *search)
-{
-    ares_query_dnsrec(channel, name, ARES_CLASS_IN, ARES_REC_TYPE_TXT, on_texts, search, NULL);
-}
-
-#else
-
-#define CLASS_IN 1
-#define TYPE_TXT 16
-
 static void on_texts(void *arg, int status, int timeouts, unsigned char *answer, int len)
 {
     struct ares_txt_reply *texts = NULL;
@@ -178,16 +146,9 @@ static void on_texts(void *arg, int status, int timeouts, unsigned char *answer,
     if (search->status != ARES_SUCCESS)
         return;
     for (const struct ares_txt_reply *text = texts; text != NULL; text = text->next)
-        match_txt_record(search, text->txt, text->length);
+        search->has |= text->length == strlen(search->text) && memcmp(text->txt, search->text, text->length) == 0;
     ares_free_data(texts);
 }
-
-static void ask_for_texts(ares_channel channel, const char *name, struct search *search)
-{
-    ares_query(channel, name, CLASS_IN, TYPE_TXT, on_texts, search);
-}
-
-#endif
 
 enum acme_dns_result acme_dns_find_text(const char *servers, const char *name, const char *text)
 {
@@ -196,7 +157,7 @@ enum acme_dns_result acme_dns_find_text(const char *servers, const char *name, c
     ares_channel channel;
     if (!open_channel(servers, &sockets, &channel))
         return ACME_DNS_FAILED;
-    ask_for_texts(channel, name, &search);
+    ares_query(channel, name, ns_c_in, ns_t_txt, on_texts, &search);
     wait_for_answers(channel, &sockets);
     ares_destroy(channel);
     return search.has ? ACME_DNS_FOUND : result_of(search.status);
