@@ -122,18 +122,10 @@ static bool is_half(int32_t code, int32_t first)
 /* Encodes a NUL in the overlong two-byte form, so that the text remains a single C string. */
 static void put_character(struct buf *out, int32_t code)
 {
-    if (code > 0 && code < 0x80) {
-        buf_put_u8(out, (uint8_t)code);
-        return;
-    }
-    if (code >= 0x10000) {
-        buf_put_u8(out, (uint8_t)(0xf0 | code >> 18));
-        buf_put_u8(out, (uint8_t)(0x80 | (code >> 12 & 0x3f)));
-    } else if (code >= 0x800) {
-        buf_put_u8(out, (uint8_t)(0xe0 | code >> 12));
-    }
-    buf_put_u8(out, (uint8_t)(code < 0x800 ? 0xc0 | code >> 6 : 0x80 | (code >> 6 & 0x3f)));
-    buf_put_u8(out, (uint8_t)(0x80 | (code & 0x3f)));
+    if (code == 0)
+        buf_puts(out, "\xc0\x80");
+    else
+        utf8_put(out, (uint32_t)code);
 }
 
 /* Reads the escape that follows \u. Sets is_odd for a NUL or an unpaired surrogate. */

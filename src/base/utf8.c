@@ -3,6 +3,17 @@
 
 #include <string.h>
 
+#include "base/buf.h"
+
+void utf8_put(struct buf *out, uint32_t code)
+{
+    static const uint8_t first_bits[] = {0x00, 0xc0, 0xe0, 0xf0};
+    int more = code < 0x80 ? 0 : code < 0x800 ? 1 : code < 0x10000 ? 2 : 3;
+    buf_put_u8(out, (uint8_t)(first_bits[more] | code >> (6 * more)));
+    while (more-- > 0)
+        buf_put_u8(out, (uint8_t)(0x80 | (code >> (6 * more) & 0x3f)));
+}
+
 int32_t utf8_next(const char **at, const char *end)
 {
     static const int32_t least[] = {0, 0x80, 0x800, 0x10000};
@@ -20,6 +31,14 @@ int32_t utf8_next(const char **at, const char *end)
     if (code < least[more] || code > 0x10ffff || (code >= 0xd800 && code <= 0xdfff))
         return -1;
     return code;
+}
+
+size_t utf8_valid_length(const char *text, size_t len)
+{
+    size_t n = 0;
+    for (const char *at = text; n < len && utf8_next(&at, text + len) > 0;)
+        n = (size_t)(at - text);
+    return n;
 }
 
 size_t utf8_plain_length(const char *text, size_t len)

@@ -330,32 +330,9 @@ static int parse_hcl(struct hcl *hcl, const char *text, size_t len, struct err *
 
 /* ---- The door ---- */
 
-/* The position of the first byte that is no UTF-8, or is NUL; len when there is none. */
-static size_t find_bad_byte(const unsigned char *text, size_t len)
-{
-    static const uint32_t least[] = {0x01, 0x80, 0x800, 0x10000};
-    size_t i = 0;
-    while (i < len) {
-        unsigned char c = text[i];
-        size_t more = c < 0x80 ? 0 : c >= 0xf0 ? 3 : c >= 0xe0 ? 2 : 1;
-        uint32_t code = c < 0x80 ? c : c & (0x3fu >> more);
-        if ((c >= 0x80 && c < 0xc2) || c > 0xf4 || more >= len - i)
-            return i;
-        for (size_t k = 1; k <= more; k++) {
-            if ((text[i + k] & 0xc0) != 0x80)
-                return i;
-            code = code << 6 | (text[i + k] & 0x3fu);
-        }
-        if (code < least[more] || code > 0x10ffff || (code >= 0xd800 && code <= 0xdfff))
-            return i;
-        i += more + 1;
-    }
-    return len;
-}
-
 static int check_bytes(const char *text, size_t len, struct err *err)
 {
-    size_t bad = find_bad_byte((const unsigned char *)text, len);
+    size_t bad = utf8_valid_length(text, len);
     int line = 1;
     if (bad == len)
         return OK;

@@ -162,25 +162,6 @@ static int skip_blanks(struct hcl_lexer *lexer)
 
 /* ---- Strings ---- */
 
-static void put_utf8(struct buf *out, uint32_t code)
-{
-    if (code < 0x80) {
-        buf_put_u8(out, (uint8_t)code);
-        return;
-    }
-    if (code < 0x800)
-        buf_put_u8(out, (uint8_t)(0xc0 | code >> 6));
-    else if (code < 0x10000)
-        buf_put_u8(out, (uint8_t)(0xe0 | code >> 12));
-    else
-        buf_put_u8(out, (uint8_t)(0xf0 | code >> 18));
-    if (code >= 0x10000)
-        buf_put_u8(out, (uint8_t)(0x80 | (code >> 12 & 0x3f)));
-    if (code >= 0x800)
-        buf_put_u8(out, (uint8_t)(0x80 | (code >> 6 & 0x3f)));
-    buf_put_u8(out, (uint8_t)(0x80 | (code & 0x3f)));
-}
-
 static int digit_value(char c)
 {
     if (is_digit(c))
@@ -205,7 +186,7 @@ static int lex_code(struct hcl_lexer *lexer, int base, int count)
     }
     if (code == 0 || code > 0x10ffff || (code >= 0xd800 && code <= 0xdfff))
         return fail_here(lexer, "an escape stands for no character");
-    put_utf8(&lexer->scratch, code);
+    utf8_put(&lexer->scratch, code);
     return OK;
 }
 

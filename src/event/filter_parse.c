@@ -321,20 +321,11 @@ static struct expression *parse_or(struct parser *parser)
     return parse_list(parser, EXPRESSION_OR, " or ", parse_and);
 }
 
-static bool is_utf8(const char *text)
-{
-    for (const char *end = text + strlen(text); text < end;) {
-        if (utf8_next(&text, end) < 0)
-            return false;
-    }
-    return true;
-}
-
 int filter_parse(struct arena *arena, const char *text, struct expression **ret_root, struct err *err)
 {
     if (strlen(text) > FILTER_BYTES_MAX)
         return err_set(err, ERR_INVALID, "invalid filter: it is longer than %d bytes", FILTER_BYTES_MAX);
-    if (!is_utf8(text))
+    if (utf8_valid_length(text, strlen(text)) != strlen(text))
         return err_set(err, ERR_INVALID, "invalid filter: it is not UTF-8");
     struct parser parser = {.arena = arena, .text = text, .at = text + strspn(text, BLANKS)};
     struct expression *root = parse_or(&parser);

@@ -25,9 +25,7 @@ static void decode_stray_bytes(const struct buf *body, struct buf *ret_text)
             buf_put(ret_text, at, (size_t)(next - at));
             at = next;
         } else {
-            uint8_t byte = (uint8_t)*at++;
-            buf_put_u8(ret_text, 0xc0 | byte >> 6);
-            buf_put_u8(ret_text, 0x80 | (byte & 0x3f));
+            utf8_put(ret_text, (uint8_t)*at++);
         }
     }
 }

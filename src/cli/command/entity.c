@@ -3,20 +3,13 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/utf8.h"
 #include "cli/client/api.h"
 #include "cli/command/credentials.h"
 #include "cli/command/entity_lookup.h"
 #include "cli/command/entity_report.h"
 #include "cli/options.h"
 #include "cli/prompt.h"
-
-static bool is_utf8(const char *text)
-{
-    json_t *value = json_string(text);
-    bool is_valid = value != NULL;
-    json_decref(value);
-    return is_valid;
-}
 
 static int refuse_no_single_match(struct cli *cli, const char *name, const char *mount, const json_t *found)
 {
@@ -47,7 +40,7 @@ static int entity_revoke(struct cli *cli)
 {
     const char *name = cli->argv[0], *mount = option_text(cli, "mount");
     json_t *found;
-    if (*name == '\0' || !is_utf8(name))
+    if (*name == '\0' || utf8_valid_length(name, strlen(name)) != strlen(name))
         return cli_mistake("ENTITY must be UTF-8, and not empty");
     if (option_flag(cli, "secret-ids") && option_flag(cli, "detach"))
         return cli_mistake("-secret-ids cannot be combined with -detach");

@@ -25,8 +25,7 @@ static int policy_list(struct cli *cli)
     names = json_list_at(json_map_at(secret, "data"), "keys");
     if (cli->format != FORMAT_TABLE)
         return output_value(cli, names);
-    json_array_foreach(names, i, name)
-    {
+    json_array_foreach(names, i, name) {
         puts(cli_text(name));
     }
     return EXIT_OK;
@@ -47,15 +46,15 @@ static int policy_read(struct cli *cli)
     return EXIT_OK;
 }
 
-/* NULL if it is not text. Owned by the command. */
-static json_t *decode_policy(struct cli *cli, struct buf *file)
+/* The policy is owned by the command. */
+static int decode_policy(struct cli *cli, const struct buf *file, json_t **ret_policy, struct err *err)
 {
     struct buf text = BUF_INIT;
-    json_t *policy = json_stringn(buf_str(file), file->len);
-    if (policy == NULL && unicode_to_utf8(file->data, file->len, &text, NULL) == OK)
-        policy = json_stringn(buf_str(&text), text.len);
+    int rc = unicode_to_utf8(file->data, file->len, &text, err);
+    if (rc == OK && (*ret_policy = cli_keep(cli, json_stringn(buf_str(&text), text.len))) == NULL)
+        rc = err_set(err, ERR_INVALID, "it is not valid UTF-8");
     buf_close(&text);
-    return cli_keep(cli, policy);
+    return rc;
 }
 
 json_t *policy_read_file(struct cli *cli, const char *path)
@@ -65,8 +64,8 @@ json_t *policy_read_file(struct cli *cli, const char *path)
     json_t *policy = NULL;
     if (data_args_read_file(cli, path, &file, &err))
         cli_refuse("Error opening policy file: %s", err_text(&err));
-    else if ((policy = decode_policy(cli, &file)) == NULL)
-        cli_refuse("Error reading policy: it is not valid UTF-8");
+    else if (decode_policy(cli, &file, &policy, &err) != OK)
+        cli_refuse("Error reading policy: %s", err_text(&err));
     buf_close(&file);
     return policy;
 }

@@ -9,9 +9,8 @@
 #define UNICODE_ADVICE "is not UTF-8; save the file as UTF-8, or convert it: iconv -f WINDOWS-1252 -t UTF-8"
 
 /*
- * Appends the text as UTF-8, without its byte order mark. UTF-16 and UTF-32 are detected by that mark, or by the zero
- * bytes of a first character in ASCII. Anything else is copied unchecked. Returns ERR_INVALID for malformed UTF-16 or
- * UTF-32.
+ * Appends the text as UTF-8, without its byte order mark. That mark tells UTF-16 and UTF-32; anything else is copied.
+ * Returns ERR_INVALID for malformed UTF-16 or UTF-32, and for other text with a NUL byte.
  */
 int unicode_to_utf8(const void *text, size_t len, struct buf *ret, struct err *err) MUST_CHECK;
 

@@ -55,7 +55,8 @@ SAVED_AS: dict[str, Callable[[str], bytes]] = {
     "no last newline": lambda text: text.rstrip().encode(),
     "Notepad": lambda text: text.replace("\n", "\r\n").encode("utf-8-sig"),
     "PowerShell": lambda text: text.replace("\n", "\r\n").encode("utf-16"),
-    "utf-16-be without a mark": lambda text: text.encode("utf-16-be"),
+    "utf-16-be": lambda text: f"\ufeff{text}".encode("utf-16-be"),
+    "utf-32": lambda text: text.encode("utf-32"),
     "carriage returns": lambda text: text.replace("\n", "\r").encode(),
 }
 HOSTILE = ["$(touch ran)", "`touch ran`", "'; touch ran; '", '"; touch ran; "', "a\ntouch ran\n", "${HOME}", "$HOME", "~", "a:~", "=ls", "*",
@@ -92,6 +93,16 @@ def test_files_are_read_as_python_dotenv_and_pyyaml_read_them(server: Node, kv: 
         done = kv("put", f"v2/{unique}", f"@{tmp_path / name}")
         assert done.returncode == 0, done.stderr
         assert stored(server, unique) == expected
+
+
+@pytest.mark.parametrize("encoding", ["utf-16-le", "utf-16-be", "utf-32-le", "utf-32-be"])
+def test_a_file_without_its_byte_order_mark_is_refused_with_that_reason(server: Node, tmp_path: Path, unique: str, encoding: str) -> None:
+    put = ("kv", "put", f"cubbyhole/{unique}")
+    for name, text, words, prefix in (("a.env", DOTENV, put, "@"), ("a.yml", YAML, put, "@"), ("a.json", '{"a": "b"}', put, "@"),
+                                      ("a.hcl", 'path "a" { capabilities = ["read"] }', ("policy", "write", unique), "")):
+        (tmp_path / name).write_bytes(text.encode(encoding))
+        done = server.cli(*words, f"{prefix}{tmp_path / name}", token=server.keys.root_token)
+        assert done.returncode != 0 and "without a byte order mark" in done.stderr, name
 
 
 def test_yaml_keeps_the_spelling_of_what_yaml_1_1_would_convert(server: Node, kv: Callable, unique: str) -> None:

@@ -71,7 +71,7 @@ static void test_encodings(void **state)
     EXPECT("A=\"x\r\ny\"\n", "x\r\ny");
     EXPECT("\xff\xfe\x41\0=\0\xe9\0\x3d\xd8\x11\xdd\r\0\n\0", "é🔑");
     EXPECT("\xfe\xff\0A\0=\0x", "x");
-    EXPECT("A\0=\0x\0", "x");
+    EXPECT("\0\0\xfe\xff\0\0\0A\0\0\0=\0\x01\xf5\x11", "🔑");
     EXPECT("\xff\xfe\0\0A\0\0\0=\0\0\0x\0\0\0", "x");
     EXPECT("# caf\xe9\nA=1", "1");
 }
@@ -92,6 +92,7 @@ static void test_refusals(void **state)
     expect_refusal("export A=s3cret B=2", "several assignments");
     expect_refusal("A=s3cret\xe9", "not UTF-8");
     expect_refusal("\xff\xfe\x41", "UTF-16");
+    expect_refusal("\xff\xfe\x3d\xd8\x41\x41", "UTF-16");
 }
 
 static void test_expansion_is_bounded(void **state)
