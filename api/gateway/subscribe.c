@@ -67,13 +67,6 @@ static void upgrade_call(struct http_call *call, struct subscription *subscripti
         subscription_watch(subscription, wake_websocket, websocket);
 }
 
-/* True for `coffer events subscribe` of version 2.1.0, which exits on close code 4410 instead of resuming. */
-static bool quits_on_loss(const struct http_call *call)
-{
-    const char *agent = http_call_header(call, "user-agent");
-    return agent != NULL && strcmp(agent, "coffer/2.1.0") == 0;
-}
-
 static struct refusal open_subscription(const struct granted *granted, struct arena *arena,
                                         struct subscription **ret_subscription)
 {
@@ -84,8 +77,7 @@ static struct refusal open_subscription(const struct granted *granted, struct ar
     if (refusal.status != 0)
         return refusal;
     int rc = subscription_open(granted->core, (const char *)granted->grant.data, granted->grant.len,
-                               token != NULL ? token : subprotocol_token(granted->call, arena),
-                               quits_on_loss(granted->call), ret_subscription, &err);
+                               token != NULL ? token : subprotocol_token(granted->call, arena), ret_subscription, &err);
     if (rc != OK)
         refusal = (struct refusal){.status = rc == ERR_NOTFOUND ? EVENTS_GONE : err_http_status(rc),
                                    .text = arena_strdup(arena, err_text(&err))};

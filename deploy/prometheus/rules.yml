@@ -98,7 +98,7 @@ groups:
         annotations:
           summary: "The cluster of {{ $labels.instance }} has no recovery keys: see coffer status."
       - alert: CofferRevocationOnHold
-        expr: max by (coffer_site) (coffer_findings{kind="quarantine"} or coffer_site_awaited) > 0  # 2.3 has only the latter
+        expr: max by (coffer_site) (coffer_findings{kind="quarantine"}) > 0
         for: 1m
         labels: {severity: critical}
         annotations:

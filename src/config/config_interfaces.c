@@ -3,7 +3,6 @@
 #include "config/config_interfaces.h"
 
 #include <limits.h>
-#include <regex.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -106,17 +105,7 @@ bool interface_is_private(const struct interface *interface)
 
 /* ---- Selectors: each returns 1 for a match, 0 for no match, and -1 if the value is invalid ---- */
 
-/* Fallback for syntax that earlier versions accepted and Go does not, such as back references and \<word\>. */
-static int matches_posix(const char *expression, const char *text)
-{
-    regex_t regex;
-    if (regcomp(&regex, expression, REG_EXTENDED | REG_NOSUB) != 0)
-        return -1;
-    int fits = regexec(&regex, text, 0, NULL, 0) == 0;
-    regfree(&regex);
-    return fits;
-}
-
+/* Go reads the word boundaries \< and \> as literals. They are refused, or "exclude" would silently exclude nothing. */
 static int matches_regex(const char *expression, const char *text)
 {
     struct arena arena;
@@ -124,9 +113,9 @@ static int matches_regex(const char *expression, const char *text)
     const struct regex *regex;
     long steps = LONG_MAX;
     arena_init(&arena);
-    bool is_go = strstr(expression, "\\<") == NULL && strstr(expression, "\\>") == NULL &&
-                 regex_compile(&arena, expression, &regex, &err) == OK;
-    int fits = is_go ? regex_search(regex, text, &steps) == REGEX_MATCH : matches_posix(expression, text);
+    bool is_valid = strstr(expression, "\\<") == NULL && strstr(expression, "\\>") == NULL &&
+                    regex_compile(&arena, expression, &regex, &err) == OK;
+    int fits = is_valid ? regex_search(regex, text, &steps) == REGEX_MATCH : -1;
     arena_close(&arena);
     return fits;
 }

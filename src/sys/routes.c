@@ -118,7 +118,8 @@ static const struct route routes[] = {
     REKEY_ROUTES("rotate/root", "root", ROUTE_NAMESPACED),
     REKEY_ROUTES("rotate/recovery", "recovery", ROUTE_NAMESPACED),
     {"rekey-recovery-key/accept", OP_UPDATE, seal_accept_recovery, ROUTE_SUDO,
-     "Accept a recovery key that was replaced while a node with an older version led.", NULL, NULL},
+     "Accept a recovery key that is rejected with \"somebody has changed it\" after a rekey under a leader of an older "
+     "version. Use it only if you are sure that nobody has tampered with the key.", NULL, NULL},
     BACKUP_ROUTES("rekey/backup", "root", 0),
     BACKUP_ROUTES("rekey/recovery-key-backup", "recovery", 0),
     BACKUP_ROUTES("rotate/root/backup", "root", ROUTE_NAMESPACED),

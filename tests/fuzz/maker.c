@@ -208,7 +208,6 @@ static void put_value(struct maker *maker, struct buf *body, enum field_type typ
         put_map(maker, body, FIELD_STRING, depth);
         break;
     case FIELD_MAP:
-    case FIELD_UNTYPED_MAP:
     case FIELD_ANY:
     case FIELD_KEPT:
         put_map(maker, body, FIELD_ANY, depth);

@@ -78,16 +78,15 @@ int credentials_fetch(struct cli *cli, const char *path, const char *value, json
     return rc;
 }
 
-/* Takes ownership of `ids`. An older server ignores them, and returns the first page of a search. */
+/* Takes ownership of `ids`. */
 static int look_up_batch(struct cli *cli, const char *path, json_t *ids, json_t *found)
 {
-    int64_t n_ids = (int64_t)json_array_size(ids);
     int rc = api_fetch(cli, "GET", path, json_pack("{s:o}", "ids", ids), NULL);
     if (rc != OK)
         return rc;
     json_t *reply = json_read(cli->body.data, cli->body.len), *data = json_map_at(reply, "data");
-    if (json_int(data, "looked_up", 0) != n_ids || json_array_extend(found, json_list_at(data, "credentials")) != 0) {
-        buf_puts(&cli->failure, "the server cannot look up credentials by ID");
+    if (json_array_extend(found, json_list_at(data, "credentials")) != 0) {
+        buf_puts(&cli->failure, "the response has no list of credentials");
         rc = ERR_UPSTREAM;
     }
     json_decref(reply);

@@ -14,7 +14,7 @@
 int credentials_fetch(struct cli *cli, const char *path, const char *value, json_t **ret_all) MUST_CHECK;
 /*
  * Looks up lease IDs and token accessors at the path of an entity's credentials, and appends those that still exist to
- * `found`. After an error, `found` is incomplete. Servers before 2.5 cannot do this.
+ * `found`. After an error, `found` is incomplete.
  */
 int credentials_look_up(struct cli *cli, const char *path, const json_t *ids, json_t *found) MUST_CHECK;
 void credentials_warn_of_sealed(const json_t *all);

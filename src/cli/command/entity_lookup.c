@@ -16,49 +16,6 @@ bool entity_is_id(const char *text)
            (text[UUID_LENGTH] == '\0' || text[UUID_LENGTH] == '.') && strchr(text, '/') == NULL;
 }
 
-/* ---- Fallback that needs only the routes and permissions of version 2.2.0 ---- */
-
-/* Takes ownership of `query`. */
-static int look_up(struct cli *cli, json_t *query, json_t *matches)
-{
-    json_t *reply = NULL;
-    int rc = api_post(cli, "identity/lookup/entity", query, &reply);
-    const json_t *entity = json_map_at(reply, "data");
-    const char *id = json_str(entity, "id", NULL);
-    if (rc != OK || id == NULL)
-        return rc;
-    json_t *ids = json_pack("[s]", id);
-    json_array_extend(ids, json_list_at(entity, "merged_entity_ids"));
-    json_object_set_new(
-        matches, id,
-        json_pack("{s:s, s:s, s:o}", "entity_id", id, "entity_name", json_str(entity, "name", ""), "entity_ids", ids));
-    return OK;
-}
-
-/* `wanted` is the path of one auth method, or NULL for all. */
-static int look_up_aliases(struct cli *cli, const char *name, const char *wanted, json_t *matches)
-{
-    json_t *reply = NULL, *mount;
-    const char *path;
-    int rc = api_read(cli, "sys/auth", NULL, &reply);
-    json_object_foreach(json_map_at(reply, "data"), path, mount) {
-        const char *accessor = json_str(mount, "accessor", "");
-        if (rc == OK && (wanted == NULL || strcmp(path, wanted) == 0))
-            rc = look_up(cli, json_pack("{s:s, s:s}", "alias_name", name, "alias_mount_accessor", accessor), matches);
-    }
-    return rc;
-}
-
-static int look_up_current(struct cli *cli, const char *name, const char *mount, json_t *matches)
-{
-    if (mount == NULL && entity_is_id(name))
-        return look_up(cli, json_pack("{s:s}", "id", name), matches);
-    int rc = mount == NULL ? look_up(cli, json_pack("{s:s}", "name", name), matches) : OK;
-    return rc == OK ? look_up_aliases(cli, name, mount, matches) : rc;
-}
-
-/* ---- Lookup on servers of any version ---- */
-
 int entity_lookup(struct cli *cli, const char *name, const char *mount, json_t **ret_data)
 {
     const char *path = mount != NULL ? cli_mount_path(cli, mount) : NULL;
@@ -70,8 +27,6 @@ int entity_lookup(struct cli *cli, const char *name, const char *mount, json_t *
     }
     api_stop_wrapping(cli);
     int rc = api_call(cli, "POST", "identity/lookup/entities", NULL, query, &reply);
-    if (rc != OK && !cli->is_dry_run && (cli->status == 403 || cli->status == 404))
-        return look_up_current(cli, name, path, json_map_at(*ret_data, "entities"));
     json_object_update(*ret_data, json_map_at(reply, "data"));
     return rc;
 }

@@ -7,9 +7,8 @@
 
 bool entity_is_id(const char *text);
 /*
- * *ret_data is the response data of identity/lookup/entities, owned by the command. mount may be NULL. If the server is
- * too old for that route, or the token may not use it, "related" is missing and only current records are found. Reports
- * errors like api_call().
+ * *ret_data is the response data of identity/lookup/entities, owned by the command. mount may be NULL. Reports errors
+ * like api_call().
  */
 int entity_lookup(struct cli *cli, const char *name, const char *mount, json_t **ret_data) MUST_CHECK;
 /* Returns the single matching entity, or NULL if there are none or several. */

@@ -326,8 +326,6 @@ int entity_report_print(struct cli *cli, const json_t *data)
 {
     struct report report = {.cli = cli, .data = data, .is_dry_run = json_flag(data, "dry_run", false)};
     size_t n_others = json_object_size(entity_report_unrevoked(cli, data));
-    if (json_map_at(data, "related") == NULL)
-        fputs("WARNING! This server is too old to find the person's other entities, or their secret IDs.\n", stderr);
     if (cli->format != FORMAT_TABLE && n_others > 0)
         fprintf(stderr, "WARNING! Entities in \"related\" that may be the same person, and are not revoked: %zu.\n",
                 n_others);

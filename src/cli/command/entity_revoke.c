@@ -41,7 +41,6 @@ struct revocation {
     const char *scope; /* the namespace that the command was given */
     struct failover failover;
     bool has_begun;
-    bool cannot_look_up;
     int64_t listing_ms; /* how long the latest listing took */
     json_t *listing;    /* the latest credential listing */
     json_t *targets;    /* every credential seen to be part of the revocation, by ID */
@@ -257,10 +256,8 @@ static void await_listed(struct revocation *revocation)
     for (;;) {
         int64_t before_ms = clock_steady_ms();
         show_progress(revocation, true);
-        if (look_up_credentials(revocation) != OK) {
-            revocation->cannot_look_up = !failover_may_help(revocation->cli);
+        if (look_up_credentials(revocation) != OK)
             return;
-        }
         int64_t n_awaited = revocation->tally.left - revocation->tally.stored;
         if (n_awaited == 0 || has_stalled(revocation, n_awaited))
             return;
@@ -272,8 +269,7 @@ static int follow_revocation(struct revocation *revocation)
 {
     revocation->progressed_ms = clock_steady_ms();
     for (;;) {
-        if (!revocation->cannot_look_up)
-            await_listed(revocation);
+        await_listed(revocation);
         show_progress(revocation, true);
         int rc = with_failover(revocation, list_credentials);
         if (rc != OK || revocation->tally.left == 0 || has_stalled(revocation, revocation->tally.left))

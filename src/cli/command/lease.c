@@ -114,7 +114,7 @@ static bool looks_like_lease_id(const char *id)
            (strspn(slash + 1, letters_and_digits) >= 24 || strspn(slash + 1, "0123456789abcdef-") == 36);
 }
 
-/* The response to the revocation tells; older and other servers have to be asked. */
+/* The response to the revocation tells; Vault and OpenBao have to be asked. */
 static bool is_prefix(struct cli *cli, const char *id)
 {
     const char *told = http_last_header(cli->http, "X-Coffer-Lease-Prefix");

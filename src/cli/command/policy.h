@@ -9,7 +9,8 @@
 char *policy_name_argument(struct cli *cli);
 /* Returns the file's content as a JSON string owned by the command, or NULL after printing an error. */
 json_t *policy_read_file(struct cli *cli, const char *path);
-/* Prints the server's findings (an array, or NULL), and the rules without effect that an older server leaves out. */
+/* Prints the server's findings (an array, or NULL), and the rules without effect that Vault and OpenBao do not report.
+ */
 void policy_print_lint(struct cli *cli, const char *text, const json_t *from_server);
 
 /* policy_access.c */

@@ -69,7 +69,7 @@ void watch_policy_print(struct cli *cli, const struct secrets *secrets)
     print_rules(stdout, rules);
 }
 
-/* Returns NULL if the token may not use the route, or the server is too old to have it. */
+/* Returns NULL if the token may not use the route, or the server does not have it. */
 static json_t *ask_about(struct cli *cli, const char *route, const char *path)
 {
     json_t *reply = NULL;

@@ -165,29 +165,13 @@ static int check_balancer_kept(struct setup *setup, const json_t *saved, struct 
                    setup_path(setup, ANSWERS_FILE));
 }
 
-/*
- * Whether the option is absent or equals its saved value. Version 2.3.0 saved only the last value of a repeated option,
- * so a match with the last value is accepted too, with a warning.
- */
-static bool is_saved(struct cli *cli, const char *option, const char *saved)
-{
-    const char *given = given_option(cli, option);
-    const json_t *list = option_list(cli, option);
-    size_t n = json_array_size(list);
-    if (given == NULL || strcmp(given, saved) == 0)
-        return true;
-    if (n < 2 || strcmp(cli_text(json_array_get(list, n - 1)), saved) != 0)
-        return false;
-    (void)fprintf(stderr, "Warning: only -%s=%s applies. Add the others in each coffer.hcl.\n", option, saved);
-    return true;
-}
-
 /* A later run may repeat the original options, but a different value would have no effect and is refused. */
 static int check_unchanged(struct setup *setup, const json_t *saved, struct err *err)
 {
     for (const struct fixed_option *option = fixed_options; option->name != NULL; option++) {
         const char *value = json_str(saved, option->name, option->unsaved);
-        if (value != NULL && !is_saved(setup->cli, option->name, value))
+        const char *given = given_option(setup->cli, option->name);
+        if (value != NULL && given != NULL && strcmp(given, value) != 0)
             return err_set(err, ERR_INVALID, "-%s applies only to a new cluster, and %s has one", option->name,
                            setup->dir);
     }

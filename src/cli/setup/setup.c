@@ -16,7 +16,6 @@ static int operator_setup(struct cli *cli)
     setup_plan_answers(&setup); /* last, so that setup.json lists a node only once all its files exist */
     if (setup_write(&setup, &err) != OK)
         return cli_mistake("Error writing the files: %s", err_text(&err));
-    setup_warn_of_short_drain_time(&setup);
     setup_print_next_steps(&setup);
     return EXIT_OK;
 }

@@ -67,9 +67,6 @@ void setup_plan(struct setup *setup, const char *path, const char *text);
 int setup_plan_copy(struct setup *setup, const char *from, const char *to, struct err *err) MUST_CHECK;
 int setup_write(struct setup *setup, struct err *err) MUST_CHECK;
 
-/* drain_time.c */
-void setup_warn_of_short_drain_time(struct setup *setup);
-
 /* next_steps.c */
 void setup_print_next_steps(struct setup *setup);
 

@@ -120,7 +120,6 @@ enum field_type {
     FIELD_KV_TEXT, /* the same as a text: JSON, or "k=v,…" */
     FIELD_INTS,    /* array of integers; "1,2" is read as one */
     FIELD_ANY,
-    FIELD_UNTYPED_MAP, /* a FIELD_MAP that has no type in the OpenAPI document: generated clients depend on that */
     /* Strings that the handler parses itself. The type tells policies how to judge them. */
     FIELD_COMMAS,        /* a list, separated by commas */
     FIELD_DURATION_TEXT, /* a duration */

@@ -299,7 +299,6 @@ static const struct {
     [FIELD_LIST] = {to_list, "a list of strings", "array", false, true},
     [FIELD_STRINGS] = {to_strings, "a list of strings", "array", false, true},
     [FIELD_MAP] = {field_to_map, "an object", "object", false, false},
-    [FIELD_UNTYPED_MAP] = {field_to_map, "an object of strings", "object", false, false},
     [FIELD_KEPT] = {to_object, "an object", "object", false, true},
     [FIELD_KV] = {to_kv, "an object of strings", "object", false, true},
     [FIELD_KV_TEXT] = {to_kv_text, "an object of strings, as a JSON string", "string", false, true},

@@ -27,11 +27,6 @@ static const char *id_path(struct request *req, const char *client_id)
     return arena_join(&req->arena, "oidc/client-id/", client_id, NULL);
 }
 
-static const char *exchanged_path(struct request *req, const char *client_id)
-{
-    return arena_join(&req->arena, "oidc/exchanged/", client_id, NULL);
-}
-
 static const char *shards_dir(struct request *req, const char *client_id)
 {
     return arena_join(&req->arena, "oidc/codes/", client_id, "/", NULL);
@@ -41,8 +36,6 @@ static const char *shards_dir(struct request *req, const char *client_id)
 static const char *code_path(struct request *req, const char *client_id, const json_t *code)
 {
     const unsigned char *number = (const unsigned char *)json_str(code, "number", "");
-    if (strcmp(json_str(code, "kind", ""), CODE_UNSHARDED) == 0)
-        return exchanged_path(req, client_id);
     assert(number[0] != '\0'); /* it was sealed here */
     return arena_printf(&req->arena, "%s%u", shards_dir(req, client_id), (number[0] * 62U + number[1]) % CODE_SHARDS);
 }
@@ -174,7 +167,7 @@ int client_delete(struct request *req)
     const char *id = json_str(client, "client_id", "");
     rc = mount_delete(req, id_path(req, id));
     if (rc == OK)
-        rc = mount_delete(req, exchanged_path(req, id));
+        rc = mount_delete(req, arena_join(&req->arena, "oidc/exchanged/", id, NULL));
     if (rc == OK)
         rc = delete_shards(req, id);
     return rc == OK ? record_delete(req, &oidc_clients) : rc;
@@ -222,8 +215,7 @@ int client_admits(struct request *req, const json_t *client, const char *entity_
     int rc = holder_rights(req, entity_id, &policies); /* not when it is disabled */
     if (rc == OK)
         rc = holder_find(req, entity_id, &entity);
-    json_array_foreach(json_list_at(client, "assignments"), i, name)
-    {
+    json_array_foreach(json_list_at(client, "assignments"), i, name) {
         if (rc == OK && !*ret_admits)
             rc = is_assigned(req, json_string_value(name), entity, ret_admits);
     }

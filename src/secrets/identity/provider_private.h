@@ -13,8 +13,9 @@
  *   oidc/client-id/<id>     {"name"}: which client that is
  *   oidc/provider/<name>    {"issuer" (an origin, or ""), "allowed_client_ids", "scopes_supported"}
  *   oidc/carried-key        {"key"}: what codes and access tokens are sealed by: core/engine/carried.h
- *   oidc/exchanged/<id>     of a client: {a code's number: until when it would be good (s)}, for CODE_UNSHARDED
- *   oidc/codes/<id>/<shard> the same for CODE, by the start of the number, so that exchanges rarely conflict
+ *   oidc/codes/<id>/<shard> of a client: {an exchanged code's number: until when it would be good (s)}, by the start of
+ *                           the number, so that exchanges rarely conflict
+ *   oidc/exchanged/<id>     the same in older data; only deleted, with its client
  *
  * in the mount's storage.
  */
@@ -59,10 +60,8 @@ int provider_refuse(struct request *req, int status, const char *error, const ch
 
 /* Codes have, besides: "number", "ends", "client_id", "redirect_uri", "scopes", "entity_id", "nonce", "auth_time" (0:
  * not asked for), "challenge" and "is_hashed" (of PKCE). Access tokens: "client_id", "scopes", "entity_id". */
-/* Versions up to 2.1 make and accept only the latter. They refuse a CODE, as they would not see that it was used. */
-#define CODE           "sharded-code"
-#define CODE_UNSHARDED "code"
-#define ACCESS         "access"
+#define CODE   "sharded-code"
+#define ACCESS "access"
 
 /* ---- Handlers ---- */
 

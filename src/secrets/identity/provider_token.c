@@ -164,8 +164,7 @@ static int take_code(struct request *req, struct exchange *exchange, json_t **re
     int rc = provider_carried_key(req, false, &key);
     if (rc == OK)
         rc = carried_open(req, key, text, ret_code);
-    const char *kind = rc == OK ? json_str(*ret_code, "kind", "") : "";
-    if (rc == OK && strcmp(kind, CODE) != 0 && strcmp(kind, CODE_UNSHARDED) != 0)
+    if (rc == OK && !json_str_is(*ret_code, "kind", CODE))
         rc = ERR_NOTFOUND;
     if (rc == OK)
         rc = client_exchange(req, exchange->client, *ret_code);

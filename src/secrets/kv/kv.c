@@ -57,7 +57,7 @@ static const struct field metadata_fields[] = {
     {"cas_required", FIELD_BOOL, "Require every write to name the version that it replaces (options.cas)."},
     {"delete_version_after", FIELD_DURATION,
      "Time after which a version is deleted automatically. The shorter of this value and the mount's applies."},
-    {"custom_metadata", FIELD_UNTYPED_MAP, "Custom key/value pairs to store with the key, up to 64; not for secrets."},
+    {"custom_metadata", FIELD_MAP, "Custom key/value pairs to store with the key, up to 64; not for secrets."},
     {"metadata_cas", FIELD_INT, "The metadata version that this write replaces, 0 for new metadata."},
     {"metadata_cas_required", FIELD_BOOL,
      "Require every metadata write to name the metadata version that it replaces (metadata_cas)."},

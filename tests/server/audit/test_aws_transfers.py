@@ -35,10 +35,9 @@ def shell(tmp_path: pathlib.Path, authority: Authority) -> Iterator[Shell]:
 
 @contextlib.contextmanager
 def archive(shell: Shell, server_pid: int = 0, part_bytes: int = 1 << 30) -> Iterator[None]:
-    """Runs the script on the folders logs/ and former/, with shorter pauses."""
+    """Runs the script on the folder logs/, with shorter pauses."""
     script = (MODULE / "archive").read_text()
-    for old, new in {"=/var/log/coffer": f"={shell.folder}/logs", "=/srv/coffer/var/log/coffer": f"={shell.folder}/former",
-                     "sleep 10": "sleep 0.2", "sleep 2": "sleep 0.2", "1 << 30": str(part_bytes)}.items():
+    for old, new in {"=/var/log/coffer": f"={shell.folder}/logs", "sleep 10": "sleep 0.2", "sleep 2": "sleep 0.2", "1 << 30": str(part_bytes)}.items():
         assert old in script
         script = script.replace(old, new)
     shell.add_program("systemctl", f"echo {server_pid}")
@@ -99,8 +98,8 @@ def test_a_large_file_is_uploaded_in_whole_lines_and_kept_until_its_last_part_is
 @pytest.mark.parametrize("uses_kms", [True, False])
 def test_compressed_files_and_names_with_spaces_arrive_unchanged(shell: Shell, uses_kms: bool) -> None:
     shell.bucket.uses_kms = uses_kms
-    for name, data in {"former/audit.log.2.gz": gzip.compress(b"old\n"), "logs/a 'team' $HOME.log": b"new\n"}.items():
-        (shell.folder / name).parent.mkdir()
+    for name, data in {"logs/audit.log.2.gz": gzip.compress(b"old\n"), "logs/a 'team' $HOME.log": b"new\n"}.items():
+        (shell.folder / name).parent.mkdir(exist_ok=True)
         (shell.folder / name).write_bytes(data)
     with archive(shell):
         wait_until_archived(shell)

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from lib import released, settings
+from lib import settings
 from lib.client import Client
 from lib.cluster import Cluster
 from lib.databases import PASSWORD, PostgreSQL
@@ -80,8 +80,8 @@ class Follower:
 
 
 @contextlib.contextmanager
-def following(env: Env, after: str, binary: pathlib.Path | None = None) -> Iterator[Follower]:
-    with subprocess.Popen([binary or settings.coffer_bin(), "events", "subscribe", f"-after={after}", "kv-v2/data-write"], env=env, text=True,
+def following(env: Env, after: str) -> Iterator[Follower]:
+    with subprocess.Popen([settings.coffer_bin(), "events", "subscribe", f"-after={after}", "kv-v2/data-write"], env=env, text=True,
                           stdout=subprocess.PIPE, stderr=subprocess.PIPE) as process:
         try:
             yield Follower(process)
@@ -123,9 +123,8 @@ def test_it_warns_of_a_disabled_mount_and_goes_on(server: Node, app: App, env: E
         assert "changed without events" in follower.end()[1]
 
 
-@pytest.mark.parametrize(("release", "warnings"), [("a63f8f64", 0), ("a40ff679", 2)])
-def test_a_released_command_goes_on_past_a_disabled_or_moved_mount(
-        shared_production: Production, unique: str, tmp_path: pathlib.Path, release: str, warnings: int) -> None:
+def test_it_goes_on_past_a_mount_that_was_disabled_before_it_started_or_is_moved(
+        shared_production: Production, unique: str, tmp_path: pathlib.Path) -> None:
     admin = shared_production.admin
     app, start = App(admin, unique), last_event_id(admin)
     app.allow(SUBSCRIBE + subscribe_rule(f"{unique}*"))
@@ -134,13 +133,13 @@ def test_a_released_command_goes_on_past_a_disabled_or_moved_mount(
     admin.delete(f"sys/mounts/{unique}-disabled").ok()
     app.put(KEY="replayed")
     env = client_env(shared_production.cluster.standbys()[0], tmp_path, app.token()) | {"VAULT_NAMESPACE": "company/team"}
-    with following(env, start, released.binary(release)) as follower:
+    with following(env, start) as follower:
         assert follower.version() == 2
         move_mount(admin, f"{unique}-moved", f"away-{unique}")
         app.put(KEY="live")
         assert follower.version() == 3
         follower.process.terminate()
-        assert follower.end()[1].count("changed without events") == warnings
+        assert follower.end()[1].count("changed without events") == 2
 
 
 def test_when_its_token_ends_it_says_where_to_resume(server: Node, app: App, env: Env) -> None:

@@ -139,3 +139,10 @@ def test_typographic_quotes_in_a_policy_are_named_as_the_cause(server: Node, pol
 def test_typographic_quotes_in_comments_and_strings_are_not_blamed(server: Node) -> None:
     refusal = server.root.write("sys/policies/acl/pasted", policy='# “a”\npath "“b”" { capabilities = }').refused(400)
     assert "line 2" in refusal.errors[0] and "typographic" not in refusal.errors[0]
+
+
+def test_a_command_within_a_script_is_not_asked_even_on_a_terminal(server: Node, unique: str) -> None:
+    server.root.write(f"sys/mounts/{unique}", type="kv").ok()
+    with Terminal(server, "secrets", "disable", unique, launcher=("sh", "-c", '"$@"; echo done', "sh")) as terminal:
+        terminal.wait_for("done|Continue")
+    assert f"{unique}/" not in server.root.read("sys/mounts").data

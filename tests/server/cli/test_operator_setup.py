@@ -203,24 +203,25 @@ def test_blank_lines_after_the_password_are_ignored() -> None:
     assert "new cluster" in set_up("a")
 
 
-def test_a_directory_of_2_3_is_renewed_and_extended_by_its_first_command() -> None:
+@pytest.mark.upgrades
+def test_a_directory_of_2_3_is_renewed_and_extended() -> None:
     words = "-balancer=lb", "-balancer-ip=10.0.0.1", "-balancer-ip=10.0.0.2", "a"
     run(released.binary("0533ff59"), "operator", "setup", "-admin-password-file=password", *words)
     before = files()
-    assert "only -balancer-ip=10.0.0.2 applies" in set_up(*words, "b")
+    set_up("b")
     after = files()
     assert {name for name in before if before[name] != after[name]} == {"setup.json", "haproxy/haproxy.cfg", "nodes/a/node.hcl", "nodes/a/tls/node.pem"}
     assert "server b ipv4@b:8200" in after["haproxy/haproxy.cfg"] and "resolvers" not in after["haproxy/haproxy.cfg"]
-    assert "only -balancer-ip=10.0.0.2 applies" in set_up(*words)
 
 
+@pytest.mark.upgrades
 def test_the_defaults_may_be_named_for_a_directory_of_2_3() -> None:
     run(released.binary("0533ff59"), "operator", "setup", "-admin-password-file=password", "a")
     set_up("-balancer-type=haproxy", "-admin=admin", "-seal=static")
     assert "only to a new cluster" in refusal("-balancer-type=nlb")
 
 
-@pytest.mark.parametrize("is_from_2_4", [False, True])
+@pytest.mark.parametrize("is_from_2_4", [False, pytest.param(True, marks=pytest.mark.upgrades)])
 def test_with_the_modules_bucket_snapshots_go_to_s3_and_the_steps_are_the_modules(is_from_2_4: bool) -> None:
     words = "-balancer=lb", "-balancer-type=nlb", f"-seal={ARN}"
     if is_from_2_4:
@@ -243,13 +244,3 @@ def test_a_nodes_certificate_is_checked_for_its_key_its_ca_and_each_host() -> No
         assert roots in run(*check, roots, "10.0.0.1", code=1)
     shutil.copy(DIR / "nodes/b/tls/node.key", DIR / "nodes/10.0.0.1/tls")
     assert "does not belong" in run(*check, DIR / "ca.pem", "10.0.0.1", code=1)
-
-
-def test_a_later_run_warns_of_a_drain_time_that_an_earlier_release_left_too_short() -> None:
-    run(released.binary("30cebe31"), "operator", "setup", "-admin-password-file=password", "-balancer=lb", "-balancer-type=nlb", "a", "b")
-    file = DIR / "nodes/a/coffer.hcl"
-    former = file.read_text()
-    assert set_up().count('Set drain_time = "55s"') == 2 and file.read_text() == former
-    for value, is_short in {'"54s"': True, "54": True, '"55s"': False, "55": False, '"1m"': False, '"soon"': False, "{": False}.items():
-        file.write_text(former.replace('"15s"', value))
-        assert (f"in {file}." in set_up()) == is_short, value

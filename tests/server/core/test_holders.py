@@ -454,21 +454,11 @@ def test_the_command_searches_twice_however_long_it_waits(holdable_team: Tenant)
     assert requests == ["search", *["lookup"] * (len(requests) - 2), "search"]
 
 
-def test_a_refused_lookup_does_not_count_as_revoked_and_is_not_repeated(holdable_team: Tenant) -> None:
+def test_a_refused_lookup_does_not_count_as_revoked(holdable_team: Tenant) -> None:
     team = holdable_team
     ann = team.log_in("ann", "batch")
     team.lease(ann)
     assert revoke_slowly(team, entity_of(ann), NO_LOOKUPS, lambda requests: requests.count("search") >= 5) == ["revoked lease"]
-    assert requests_of(team.node).count("lookup") == 1
-
-
-def test_the_command_searches_if_an_older_server_ignores_its_lookup(nodes: Any) -> None:
-    team = audited_team(nodes.released("30cebe31"))
-    ann = team.log_in("ann", "batch")
-    lease = team.lease(ann)
-    done = team.cli("entity", "revoke", "ann", binary=nodes.node().binary)
-    assert (done.returncode, done.stderr) == (0, "") and "Revoked 1 credential" in done.stdout and not team.has(lease)
-    assert requests_of(team.node).count("lookup") == 1
 
 
 def test_a_lookup_returns_what_a_search_does_and_nothing_of_others(team: Tenant, unique: str) -> None:

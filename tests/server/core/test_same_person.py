@@ -12,7 +12,7 @@ import pytest
 from joserfc import jwt
 from joserfc.jwk import ECKey
 
-from lib import released, settings
+from lib import settings
 from lib.certs import Authority
 from lib.client import Client
 from lib.incident import merge, move_aliases
@@ -24,7 +24,7 @@ from lib.tenants import ADMIN, below, create_sealable
 pytestmark = pytest.mark.coffer_only
 
 KEY = ECKey.generate_key("P-256")
-RELEASED_POLICY = """path "identity/entity/id/+/*" { capabilities = ["read", "update", "sudo"] }
+WITHOUT_SEARCH = """path "identity/entity/id/+/*" { capabilities = ["read", "update", "sudo"] }
 path "identity/lookup/entity" { capabilities = ["update"] }
 path "sys/auth" { capabilities = ["read"] }"""
 
@@ -188,30 +188,24 @@ def test_a_diff_shows_the_loss_of_somebody_who_is_not_logged_in(office: Office) 
     assert [[one["id"] for one in change["principals"]] for change in changes if change["lost"] == ["update"]] == [[ann.entity]]
 
 
-def test_the_released_command_and_policy_still_work_and_name_the_others(office: Office) -> None:
+def test_a_token_that_may_not_search_entities_revokes_by_id_only_and_is_told_of_the_others(office: Office) -> None:
     ann, there = office.log_in("ann"), Office(office.node, office.root, "pay").log_in("ann")
-    move_aliases(office.root, ann.entity)
-    token = office.token(RELEASED_POLICY)
-    done = office.cli("entity", "revoke", "ann", token=token, binary=released.binary("a40ff679"))
-    assert done.returncode == 0 and there.entity in done.stdout and not office.keeps(ann)
-    assert office.revoke("ann", token=token) == (0, {there.entity})
+    token = office.token(WITHOUT_SEARCH)
+    done = office.cli("entity", "revoke", "ann", token=token)
+    assert done.returncode == 2 and "identity/lookup/entities" in done.stderr and office.keeps(ann)
+    assert office.revoke(ann.entity, token=token) == (0, {there.entity}) and not office.keeps(ann)
 
 
-def test_what_the_last_release_moved_merged_or_deleted_is_named(nodes: Any) -> None:
+@pytest.mark.upgrades
+def test_what_an_earlier_release_moved_merged_or_deleted_is_named(nodes: Any) -> None:
     node = nodes.released("a40ff679")
     node.enable_audit()
     office = Office(node, node.root, "team")
-    ann, bob, cat, dan = map(office.log_in, ("ann", "bob", "cat", "dan"))
+    ann, bob, cat = map(office.log_in, ("ann", "bob", "cat"))
     moved, merged = move_aliases(office.root, ann.entity), merge(office.root, cat.entity)
     for entity in (bob.entity, merged):
         office.delete(entity)
     office.log_in("bob")
-    done = office.cli("entity", "revoke", "dan")
-    assert done.returncode == 0 and "too old" in done.stderr and not office.keeps(dan)
-    assert office.revoke("-secret-ids", "dan")[0] == 2
-    wrapper = node.root.request("POST", "sys/wrapping/wrap", body={"a": "b"}, headers={"X-Vault-Wrap-TTL": "60"}).json["wrap_info"]["token"]
-    done = office.cli("unwrap", "-field=a", wrapper, env={})
-    assert (done.stdout, done.stderr) == ("b", "")
     node.upgrade()
     assert office.revoke("-dry-run", ann.entity) == (0, {moved})
     assert f"add -entity={ann.entity}" in office.cli("audit", "search", "-entity=ann", node.audit_file).stderr
@@ -321,11 +315,10 @@ def test_an_application_is_not_suggested_by_the_metadata_of_its_secret_id(office
     assert office.revoke("-dry-run", web) == office.revoke("-secret-ids", "dan") == (0, set())
 
 
-def test_a_suggestion_by_metadata_does_not_fail_the_released_command(office: Office) -> None:
+def test_a_suggestion_by_metadata_does_not_fail_the_command(office: Office) -> None:
     ned = office.log_in("ned", email="ned@corp.test")
     others = {office.log_in("shop/web", "guests", team="ned").entity, office.log_in("ned@corp.test", "guests").entity}
-    assert office.revoke("ned", binary=released.binary("0533ff59")) == (0, set()) and not office.keeps(ned)
-    assert office.revoke("ned") == (0, others)
+    assert office.revoke("ned") == (0, others) and not office.keeps(ned)
 
 
 def test_a_namesake_does_not_fail_the_command(office: Office) -> None:
@@ -334,11 +327,12 @@ def test_a_namesake_does_not_fail_the_command(office: Office) -> None:
     assert "may be the same person" in office.cli("entity", "revoke", "-format=json", alex.entity).stderr
 
 
+@pytest.mark.upgrades
 def test_an_entity_that_an_earlier_release_revoked_counts_as_revoked_until_it_is_enabled(nodes: Any) -> None:
     node = nodes.released("a40ff679")
     office = Office(node, node.root, "team")
     gone, other = office.log_in("alex"), office.log_in("alex", "guests")
-    office.revoke(gone.entity)
+    office.revoke(gone.entity, binary=node.binary)
     node.upgrade()
     assert office.revoke(other.entity) == (0, set())
     for disabled in (False, True):

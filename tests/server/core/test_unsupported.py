@@ -151,3 +151,15 @@ def test_a_user_of_coffers_own_account_is_not_taken_for_one_of_another(root: Cli
     root.write("aws/static-roles/billing", username="billing", rotation_period="1h",
                assume_role_arn="arn:aws:iam::222222222222:role/keys").refused(400)
     assert {key["AccessKeyId"] for key in moto.iam.list_access_keys(UserName="billing")["AccessKeyMetadata"]} == keys
+
+
+def test_padding_scheme_and_namespace_are_refused_only_where_they_matter(root: Client) -> None:
+    root.write("transit/keys/rsa", type="rsa-2048").ok()
+    root.write("transit/encrypt/aes", plaintext="YQ==", padding_scheme="pkcs1v15").ok(200)
+    root.write("transit/encrypt/rsa", plaintext="YQ==", padding_scheme="OAEP").ok(200)
+    root.write("sys/capabilities-self", path="a", namespace="root").ok(200)
+    item = {"plaintext": "YQ==", "padding_scheme": "PKCS1v15"}
+    for path, given in ("encrypt", item), ("encrypt", {"batch_input": [item]}), ("datakey/wrapped", item):
+        root.write(f"transit/{path}/rsa", **given).refused(400, "padding_scheme is not supported")
+    root.write("sys/namespaces/team").ok()
+    root.within("team").write("sys/capabilities-self", path="a", namespace="root").refused(400, "namespace is not supported")

@@ -19,6 +19,7 @@ from lib.client import Client, NoAnswer
 from lib.node import Coffer
 from lib.process import Process, wait_for
 from lib.raw import Raw
+from lib.static_seal import StaticSeal
 
 pytestmark = pytest.mark.coffer_only
 
@@ -541,3 +542,20 @@ def test_two_listeners_on_one_address_conflict_only_if_they_behave_differently(s
     (tmp_path / "twice.hcl").write_text(f'storage "raft" {{\npath = "{tmp_path}"\n}}\n{listeners}')
     done = server.cli("operator", "validate-config", f"-config={tmp_path}/twice.hcl")
     assert (done.returncode, "two listeners" in done.stdout + done.stderr) == (code, code == 1)
+
+
+@pytest.mark.parametrize(("name", "more", "warning"), [("kms.eu", "", "ignored for a single seal"),
+                                                       (None, 'plugin "secret" "a" { command = "a" }', "checksum")], ids=["seal", "plugin"])
+def test_an_invalid_name_of_a_single_seal_or_a_plugin_without_a_checksum_is_only_a_warning(
+        idle: Coffer, tmp_path: Path, name: str | None, more: str, warning: str) -> None:
+    idle.config_extra = StaticSeal(tmp_path, "k").stanza(name=name) + more
+    idle.start()
+    idle.api("PUT", "sys/init", recovery_shares=1, recovery_threshold=1).ok()
+    idle.wait_active()
+    assert warning in idle.log_file.read_text()
+
+
+@pytest.mark.parametrize("pattern", [r"\<lo", r"lo\>", r"(l)\1"])
+def test_an_address_template_refuses_word_boundaries_and_back_references_of_posix(idle: Coffer, pattern: str) -> None:
+    template = json.dumps(f"https://{{{{ GetAllInterfaces | exclude `name` `{pattern}` | attr `address` }}}}:8200")
+    assert "is not a valid name" in refuses(idle, idle.config().replace(f'"{idle.address}"', template))

@@ -120,8 +120,8 @@ def test_each_of_many_codes_that_are_exchanged_at_once_is_good_once(server: Node
     assert [sorted(pair) for pair in zip(answers[:30], answers[30:], strict=True)] == [[200, 400]] * 30
 
 
-def test_a_code_of_an_earlier_version_is_good_once_after_an_upgrade(nodes: Any) -> None:
-    node = nodes.node(binary=released.binary(released.FIRST))
+def test_a_code_of_the_previous_release_is_good_once_after_an_upgrade(nodes: Any) -> None:
+    node = nodes.node(binary=released.binary(released.PREVIOUS))
     node.start()
     node.ready()
     node.root.write("sys/auth/userpass", type="userpass").ok(204)

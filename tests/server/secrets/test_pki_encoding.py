@@ -83,3 +83,39 @@ def test_go_accepts_each_certificate_with_its_key(issued: list[dict[str, Any]]) 
         pytest.skip(f"go-x509: {why}")
     done = subprocess.run(command, input=json.dumps(issued), capture_output=True, text=True, timeout=60, check=False)
     assert done.stdout.strip() == str(len(issued)), done.stderr
+
+
+@pytest.fixture
+def pki(root: Client, unique: str) -> str:
+    root.write(f"sys/mounts/{unique}", type="pki").ok(204)
+    root.write(f"{unique}/root/generate/internal", common_name="root", key_type="ec").ok(200)
+    return unique
+
+
+@pytest.mark.sanitized
+def test_a_role_can_keep_the_legacy_order_of_its_subject(root: Client, pki: str) -> None:
+    path, legacy = f"{pki}/roles/r", ["DE", "Shop", "IT", "Berlin", "BE", "Main", "1", "a"]
+    role = {"allow_any_name": True, "key_type": "ec", "ttl": "1h", "country": "DE", "province": "BE", "locality": "Berlin",
+            "organization": "Shop", "ou": "IT", "street_address": "Main", "postal_code": "1"}
+
+    def subject() -> list[object]:
+        pem = root.write(f"{pki}/issue/r", common_name="a").ok().data["certificate"]
+        return [part.value for part in x509.load_pem_x509_certificate(pem.encode()).subject]
+    root.write(path, **role).ok()
+    standard = subject()
+    root.patch(path, subject_order="legacy").ok()
+    assert subject() == legacy != standard
+    root.write(path, **role).ok()
+    assert subject() == legacy
+    root.patch(path, subject_order="other").refused(400, "standard or legacy")
+    root.patch(path, subject_order="standard").ok()
+    assert subject() == standard
+
+
+@pytest.mark.sanitized
+def test_the_key_usage_is_requested_in_the_csr_and_can_be_signed(root: Client, pki: str) -> None:
+    pem = root.write(f"{pki}/intermediate/generate/internal", common_name="ca", key_type="ec", key_usage="CertSign,CRLSign").ok().data["csr"]
+    signed = root.write(f"{pki}/root/sign-intermediate", csr=pem, use_csr_values=True, ttl="1h").ok().data["certificate"]
+    for document in x509.load_pem_x509_csr(pem.encode()), x509.load_pem_x509_certificate(signed.encode()):
+        usage = document.extensions.get_extension_for_class(x509.KeyUsage).value
+        assert (usage.key_cert_sign, usage.crl_sign, usage.digital_signature) == (True, True, False)

@@ -4,6 +4,7 @@ from collections.abc import Iterator
 
 import pytest
 
+from lib import released
 from lib.client import Answer, Client
 from lib.databases import KINDS, PASSWORD, PostgreSQL
 
@@ -11,6 +12,10 @@ pytestmark = pytest.mark.coffer_only
 
 BY_FUNCTION = "SELECT create_user('{{name}}', '{{password}}', '{{expiration}}')"
 HOUR = 3600
+
+
+def releases(*older: str) -> pytest.MarkDecorator:
+    return pytest.mark.parametrize("release", [released.PREVIOUS, *(pytest.param(one, marks=pytest.mark.upgrades) for one in older)])
 
 
 @pytest.fixture(scope="module")
@@ -39,7 +44,7 @@ def hours_valid(database: PostgreSQL, user: Answer) -> int:
     return round(float(left) / HOUR)
 
 
-@pytest.mark.parametrize("release", ["a75b8110", "a63f8f64"])
+@releases("a75b8110", "a63f8f64")
 def test_a_renewal_extends_the_login_although_the_roles_statements_do_not(nodes, database: PostgreSQL, release: str) -> None:
     root, users = users_across_upgrade(nodes, release, database, "admin", creation_statements=database.creation,
                                        renew_statements="INSERT INTO renewed VALUES ('{{name}}')")
@@ -49,8 +54,9 @@ def test_a_renewal_extends_the_login_although_the_roles_statements_do_not(nodes,
         assert user.data["username"] in database.do("SELECT name FROM renewed")
 
 
-def test_a_user_that_coffer_may_not_alter_is_valid_for_all_renewals(nodes, database: PostgreSQL) -> None:
-    root, users = users_across_upgrade(nodes, "a75b8110", database, "caller", creation_statements=BY_FUNCTION)
+@releases("a75b8110")
+def test_a_user_that_coffer_may_not_alter_is_valid_for_all_renewals(nodes, database: PostgreSQL, release: str) -> None:
+    root, users = users_across_upgrade(nodes, release, database, "caller", creation_statements=BY_FUNCTION)
     for user in users:
         root.write("sys/leases/renew", lease_id=user.lease_id, increment="5h").ok(200)
         assert hours_valid(database, user) == 24
@@ -59,14 +65,16 @@ def test_a_user_that_coffer_may_not_alter_is_valid_for_all_renewals(nodes, datab
         root.write("sys/leases/renew", lease_id=user.lease_id, increment="40h").refused(502, "permission denied")
 
 
-def test_a_user_of_a_function_still_ends_with_its_lease_if_coffer_may_alter_it(nodes, database: PostgreSQL) -> None:
-    root, users = users_across_upgrade(nodes, "a63f8f64", database, "admin", creation_statements=BY_FUNCTION)
+@releases("a63f8f64")
+def test_a_user_of_a_function_still_ends_with_its_lease_if_coffer_may_alter_it(nodes, database: PostgreSQL, release: str) -> None:
+    root, users = users_across_upgrade(nodes, release, database, "admin", creation_statements=BY_FUNCTION)
     for user in users:
         assert hours_valid(database, user) == 1
         root.write("sys/leases/renew", lease_id=user.lease_id, increment="5h").ok(200)
         assert hours_valid(database, user) == 5
 
 
+@pytest.mark.upgrades
 def test_a_user_that_was_issued_for_one_ttl_is_renewed_only_once_the_role_can_extend_it(nodes, database: PostgreSQL) -> None:
     root, (old, new) = users_across_upgrade(nodes, "a63f8f64", database, "caller", creation_statements=BY_FUNCTION)
     root.write("sys/leases/renew", lease_id=new.lease_id, increment="5h").ok(200)
@@ -80,8 +88,9 @@ def test_a_user_that_was_issued_for_one_ttl_is_renewed_only_once_the_role_can_ex
     assert hours_valid(database, old) == 5
 
 
-def test_a_lease_does_not_outlast_its_login_when_the_database_is_read_only(nodes, database: PostgreSQL) -> None:
-    root, users = users_across_upgrade(nodes, "a75b8110", database, "admin", creation_statements=database.creation)
+@releases("a75b8110")
+def test_a_lease_does_not_outlast_its_login_when_the_database_is_read_only(nodes, database: PostgreSQL, release: str) -> None:
+    root, users = users_across_upgrade(nodes, release, database, "admin", creation_statements=database.creation)
     for user in users:
         root.write("sys/leases/renew", lease_id=user.lease_id, increment="2h").ok(200)
     root.write("db/config/db", connection_url=database.url + "&default_transaction_read_only=on").ok()

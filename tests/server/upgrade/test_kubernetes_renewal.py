@@ -5,13 +5,14 @@ import re
 
 import pytest
 
-from lib import settings
+from lib import released, settings
 from lib.kubernetes_api import Kubernetes
 
 pytestmark = pytest.mark.coffer_only
 
 
-def test_the_documented_reviewer_renews_and_the_configuration_warns_of_its_rights(nodes, tmp_path: pathlib.Path, authority, request) -> None:
+@pytest.mark.parametrize("release", [released.PREVIOUS, pytest.param("a75b8110", marks=pytest.mark.upgrades)])
+def test_the_documented_reviewer_renews_and_the_configuration_warns_of_its_rights(nodes, tmp_path: pathlib.Path, authority, request, release: str) -> None:
     cluster = Kubernetes(tmp_path, authority)
     request.addfinalizer(cluster.close)
     page = (settings.TOP / "docs/using/how-to/kubernetes.md").read_text()
@@ -19,7 +20,7 @@ def test_the_documented_reviewer_renews_and_the_configuration_warns_of_its_right
         assert cluster.kubectl(*command.split()), command
     config = {"kubernetes_host": cluster.url, "kubernetes_ca_cert": authority.ca_file.read_text(), "disable_local_ca_jwt": True}
     reviewer = cluster.kubectl("-n", "kube-system", "create", "token", "coffer-reviewer")
-    node = nodes.released("a75b8110")
+    node = nodes.released(release)
     node.root.write("sys/auth/k", type="kubernetes").ok()
     node.root.write("auth/k/config", **config, token_reviewer_jwt=reviewer).ok(204)
     node.root.write("auth/k/role/web", bound_service_account_names="web", bound_service_account_namespaces="shop", token_period="1h").ok()

@@ -4,7 +4,7 @@ import pytest
 
 from lib.client import Client
 
-pytestmark = pytest.mark.coffer_only
+pytestmark = [pytest.mark.coffer_only, pytest.mark.upgrades]
 
 
 def write(root: Client, times: int) -> None:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""After an upgrade, policies, users and roles stored by a75b8110 admit the same clients as before."""
+"""After an upgrade, policies, users and roles stored by an earlier release admit the same clients as before."""
 import time
 from typing import Any
 
@@ -7,6 +7,7 @@ import pytest
 from joserfc import jwt
 from joserfc.jwk import ECKey
 
+from lib import released
 from lib.client import Client
 from lib.node import Node
 
@@ -15,9 +16,9 @@ pytestmark = [pytest.mark.coffer_only, pytest.mark.sanitized]
 KEY = ECKey.generate_key("P-256")
 
 
-@pytest.fixture
-def old(nodes) -> Node:
-    node = nodes.released("a75b8110")
+@pytest.fixture(params=[released.PREVIOUS, pytest.param("a75b8110", marks=pytest.mark.upgrades)])
+def old(nodes: Any, request: pytest.FixtureRequest) -> Node:
+    node: Node = nodes.released(request.param)
     for method in "jwt", "userpass":
         node.root.write(f"sys/auth/{method}", type=method).ok()
     node.root.write("auth/jwt/config", jwt_validation_pubkeys=[KEY.as_pem(private=False).decode()]).ok()
@@ -73,6 +74,8 @@ def test_only_another_password_stops_renewals(old: Node) -> None:
     ann.write("auth/token/renew-self").refused(403, "password has changed")
 
 
+@pytest.mark.upgrades
+@pytest.mark.parametrize("old", ["a75b8110"], indirect=True)  # its tokens do not record their claims
 def test_only_a_narrower_jwt_role_stops_the_renewal_of_older_tokens(old: Node) -> None:
     changes = [({"bound_audiences": "other,coffer"}, 200), ({"bound_claims": {"branch": ["main", "next"]}}, 200),
                ({"bound_claims_type": "glob"}, 200), ({"bound_audiences": "other"}, 403), ({"bound_subject": "bob"}, 403),

@@ -40,14 +40,13 @@ int events_grant(struct request *req, const struct events_query *query) MUST_CHE
 /* ---- On the client's node ---- */
 
 /*
- * Opens a subscription from a grant. client_token is the token as the client sent it. Set quits_on_loss for clients
- * that give up at END_EVENTS_LOST even if the reason says where to resume.
+ * Opens a subscription from a grant. client_token is the token as the client sent it.
  *
  * Errors: ERR_NOTFOUND, to be answered with EVENTS_GONE; ERR_BUSY at a limit on sockets or their memory; ERR_SEALED;
  * ERR_INVALID for a malformed grant.
  */
 int subscription_open(struct core *core, const char *grant, size_t grant_len, const char *client_token,
-                      bool quits_on_loss, struct subscription **ret_subscription, struct err *err) MUST_CHECK;
+                      struct subscription **ret_subscription, struct err *err) MUST_CHECK;
 /* Returns the event ID of the position at which the subscription starts. */
 const char *subscription_start_id(const struct subscription *subscription);
 bool subscription_is_json(const struct subscription *subscription);

@@ -88,7 +88,6 @@ struct subscription {
     struct events *events;
     uint64_t client; /* identifies the client and its tenant; from turns_client() */
     bool is_json;
-    bool quits_on_loss; /* see subscription_open() */
     char start_id[EVENT_ID_SIZE];
     struct outbox outbox;
 

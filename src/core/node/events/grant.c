@@ -178,11 +178,10 @@ static int read_subscription(struct subscription *sub, json_t *json, const char 
 }
 
 int subscription_open(struct core *core, const char *grant, size_t grant_len, const char *client_token,
-                      bool quits_on_loss, struct subscription **ret_subscription, struct err *err)
+                      struct subscription **ret_subscription, struct err *err)
 {
     struct subscription *sub = must_have(calloc(1, sizeof *sub));
     sub->events = core_events(core);
-    sub->quits_on_loss = quits_on_loss;
     pthread_mutex_init(&sub->outbox.mutex, NULL);
     int rc = read_subscription(sub, json_read(grant, grant_len), client_token, err);
     if (rc == OK)

@@ -133,9 +133,7 @@ void subscription_end_outdated(struct subscription *sub, const char *what)
     char id[EVENT_ID_SIZE], reason[120];
     event_id_write(subscription_position(sub), sub->events->cluster_tag, id);
     snprintf(reason, sizeof reason, "%.60s; resume with after=%s", what, id);
-    if (sub->quits_on_loss) /* such a client resumes at the last position it got, which must be past the change */
-        subscription_tell_position(sub);
-    subscription_end(sub, sub->quits_on_loss ? END_GOING_AWAY : END_EVENTS_LOST, reason);
+    subscription_end(sub, END_EVENTS_LOST, reason);
 }
 
 void subscription_free(struct subscription *sub)

@@ -39,7 +39,6 @@ static json_t *schema_of(enum field_type type)
     case FIELD_KV:
         return json_pack("{s:s, s:s}", "type", field_type_name(type), "format", "kvpairs");
     case FIELD_ANY:
-    case FIELD_UNTYPED_MAP:
         return json_object(); /* of any type */
     default:
         return json_pack("{s:s}", "type", field_type_name(type));

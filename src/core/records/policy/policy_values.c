@@ -231,7 +231,7 @@ static bool is_denied_inside(const json_t *listed, const struct field *field, co
 {
     if (field == NULL || field->type == FIELD_KEPT) /* secret data, which handlers never convert */
         return json_is_object(listed) && value_contains(listed, value, matches_as_sent);
-    if (!has_pairs(field) && field->type != FIELD_MAP && field->type != FIELD_UNTYPED_MAP && field->type != FIELD_ANY)
+    if (!has_pairs(field) && field->type != FIELD_MAP && field->type != FIELD_ANY)
         return false;
     json_t *merged = field->type != FIELD_ANY && json_is_array(value) ? field_to_map(value) : NULL;
     json_t *entry = as_object(field, listed), *object = merged != NULL ? merged : as_object(field, value);
