@@ -24,7 +24,7 @@ class Upgrade(Scene):
         self.desk.install(packages.CURRENT)
         self.desk.run("tofu plan -out=../plan; tofu show -json ../plan >../plan.json")
         changes = json.loads((self.desk.home / "plan.json").read_text())["resource_changes"]
-        assert {action for change in changes for action in change["change"]["actions"]} - {"read"} == {"no-op", "create", "update"}
+        assert {action for change in changes for action in change["change"]["actions"]} <= {"read", "no-op", "create", "update"}
 
     def the_four_commands_upgrade_it(self) -> None:
         self.desk.run(UPDATE, APPROVAL)

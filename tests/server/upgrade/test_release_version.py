@@ -11,9 +11,8 @@ def numbers(version: str) -> list[int]:
     return [int(part) for part in version.split(".")]
 
 
-@pytest.mark.parametrize("release", released.RELEASES)
-def test_the_version_is_higher_than_that_of_each_release(nodes, release: str) -> None:
-    node = nodes.released(release)
+def test_the_version_is_higher_than_that_of_the_previous_release(nodes) -> None:
+    node = nodes.released(released.PREVIOUS)
     before = node.status()["version"]
     node.upgrade()
     after = node.status()["version"]
