@@ -5,4 +5,4 @@ import gc
 
 gc.set_threshold(50_000)  # at the default of 700, a twelfth of the tests' own time goes to collecting garbage
 
-pytest_plugins = ["lib.fixtures", "lib.fake", "lib.pages", "lib.every_page", "lib.outcomes", "lib.measure"]
+pytest_plugins = ["lib.fixtures", "lib.fake", "lib.pages", "lib.every_page", "lib.outcomes", "lib.measure", "lib.quick"]

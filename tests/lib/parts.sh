@@ -11,8 +11,7 @@ RECORDED=${RECORDED:-} # a folder with released.py and its recordings of the rel
 RELEASES=$(grep -v '^#' tests/releases.txt)
 FIRST_RELEASE=$(echo "$RELEASES" | head -n 1)
 LAST_RELEASE=$(echo "$RELEASES" | tail -n 1)
-GUARDS=$(grep -v '^#' tests/guards/suite.txt)
-SERVER_TESTS="tests/properties tests/server tests/scenarios tests/clients/terraform"
+SERVER_TESTS="tests/guards tests/properties tests/server tests/scenarios tests/clients/terraform"
 BAD_INPUT="tests/server/api/test_bad_input.py tests/server/api/test_json.py tests/server/api/test_hostile_requests.py
     tests/server/secrets/test_pki_odd_input.py"
 THREADED='^tests/cluster/|_load|slow_services|/events/|supervision' # test files run under ThreadSanitizer (nightly: all)
@@ -58,7 +57,7 @@ pytest() {
 
 # Prints the test files that use a marker. Naming them saves each worker from collecting all other files.
 marked() {
-    grep -rl --include='test_*.py' "$1" tests/guards $SERVER_TESTS tests/cluster | sort
+    grep -rl --include='test_*.py' "$1" $SERVER_TESTS tests/cluster | sort
 }
 
 # quickstart PRESET: runs the README's first command, and prints its output only if it fails.
@@ -85,9 +84,12 @@ sim() {
     done | xargs -n 1 -P "$CORES" nice -n 19 build/test/tests/sim/coffer_sim --seeds
 }
 
+# tests/lib/quick.py chooses the tests. Root gives up its privileges, so that a test that needs them fails in CI too.
 guards() {
     VENV=$TOP/build/guards-venv
-    pytest test "not exhaustive" $GUARDS
+    WORKERS=$((WORKERS + 2)) # these tests run no other servers, so more of them fit on a core
+    ! can_be_alone || WRAP="setpriv --bounding-set=-all,+dac_override"
+    pytest test quick --quick $SERVER_TESTS tests/cluster
 }
 
 # ---- features ----
@@ -134,11 +136,11 @@ released_lacks() {
 }
 
 server() {
-    pytest test "not exhaustive" $(printf ' --ignore=%s' $GUARDS) $SERVER_TESTS
+    pytest test "not exhaustive and not quick" $SERVER_TESTS
 }
 
 cluster() {
-    pytest test "not exhaustive" $(printf ' --ignore=%s' $GUARDS) tests/cluster
+    pytest test "not exhaustive and not quick" tests/cluster
 }
 
 asan() {

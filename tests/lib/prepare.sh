@@ -33,11 +33,17 @@ install_packages() {
     sh deploy/install-deps.sh "$mode" || die "something could not be installed; see above"
 }
 
+# Also collects the tests once: otherwise each worker would compile all their files. The part `guards` reports any errors.
+guards_venv() {
+    small_venv guards 'pytest|urllib3|requests|cryptography|hvac|joserfc|websockets|dnslib|pyyaml|pyasn1' || return 1
+    COFFER_BIN=$TOP/build/test/coffer build/guards-venv/bin/python -m pytest -p no:cacheprovider --collect-only --quick tests >/dev/null || true
+}
+
 download() {
     for need in $NEEDS; do
         case $need in
         tools) sh deploy/make-venv.sh build/venv tests/requirements.txt ;;
-        guards_venv) small_venv guards 'pytest|urllib3|requests|cryptography|hvac|joserfc|websockets|dnslib' ;;
+        guards_venv) guards_venv ;;
         tour_venv) tour_venv ;;
         counterparts) sh tests/counterparts.sh ;;
         conda) PYTHONPATH=tests python3 -m lib.conda vault mysql ;;

@@ -10,7 +10,7 @@ from pathlib import Path
 
 from .mutants import Mutant
 from .program import FAILURES, PYTEST, Program, Result
-from .targets import TOP, UNIT_TESTS, WORK, quick_files
+from .targets import TOP, UNIT_TESTS, WORK
 
 START_S = 0.5  # the assumed overhead of each test
 
@@ -21,7 +21,7 @@ def file_of(test: str) -> str:
 
 def quick_tests() -> list[str]:
     """Returns the tests that tests/run.sh runs without arguments."""
-    listed = subprocess.check_output([*PYTEST, "--collect-only", "-m", "not exhaustive", *quick_files()], text=True)
+    listed = subprocess.check_output([*PYTEST, "--collect-only", "--quick", "tests"], text=True)
     return UNIT_TESTS + [line for line in listed.splitlines() if "::" in line]
 
 

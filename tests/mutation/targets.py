@@ -22,9 +22,5 @@ def sources() -> list[Path]:
     return [file for file in expand(TOP, _TARGETS["sources"]) if not any(map(file.match, _TARGETS["except"]))]
 
 
-def quick_files() -> list[str]:
-    return [line for line in (TOP / "tests/guards/suite.txt").read_text().splitlines() if line and not line.startswith("#")]
-
-
 def other_tests() -> list[Path]:
     return expand(TOP / "tests", _TARGETS["other_tests"])

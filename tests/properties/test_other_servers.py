@@ -8,7 +8,7 @@ from .contest import SEEDS, check
 from .framework import Property
 from .subjects import PROPERTIES
 
-pytestmark = [pytest.mark.coffer_only, pytest.mark.parametrize("seed", SEEDS)]
+pytestmark = [pytest.mark.coffer_only, pytest.mark.parametrize("seed", SEEDS), pytest.mark.heavy]
 
 
 @pytest.mark.parametrize("subject", [one for one in PROPERTIES if one.in_openbao], ids=lambda one: one.name())

@@ -12,7 +12,7 @@ import re
 
 import pytest
 
-pytestmark = pytest.mark.coffer_only
+pytestmark = [pytest.mark.coffer_only, pytest.mark.guard]
 
 PINNED = pathlib.Path(__file__).with_name("routes.txt")
 METHODS = {"get": ("GET", "LIST", "HEAD"), "post": ("POST", "PUT"), "patch": ("PATCH",), "delete": ("DELETE",)}

@@ -11,7 +11,7 @@ from lib.holds import Hold, holdable
 from lib.node import Coffer
 from lib.process import wait_for
 
-pytestmark = pytest.mark.coffer_only
+pytestmark = [pytest.mark.coffer_only, pytest.mark.guard]
 
 
 def join_body(cluster, through=None):

@@ -5,7 +5,7 @@ import json
 
 import pytest
 
-pytestmark = [pytest.mark.coffer_only, pytest.mark.sanitized]
+pytestmark = [pytest.mark.coffer_only, pytest.mark.sanitized, pytest.mark.guard]
 
 
 def headers(user, password):

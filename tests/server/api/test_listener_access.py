@@ -13,7 +13,7 @@ import urllib3
 from lib.listeners import Site, name_of
 from lib.process import wait_for
 
-pytestmark = [pytest.mark.coffer_only, pytest.mark.sanitized]
+pytestmark = [pytest.mark.coffer_only, pytest.mark.sanitized, pytest.mark.guard]
 
 FORWARDED = ("X-Forwarded-For", "192.0.2.1")
 

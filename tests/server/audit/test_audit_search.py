@@ -499,6 +499,7 @@ def test_a_copy_of_many_fields_does_not_hide_a_shared_key(scene: Scene) -> None:
     assert re.search(rf"\nK0 and 44 more .* {scene.kv}/staging\nkey +{scene.kv}/pay0 and 10 more", report)
 
 
+@pytest.mark.heavy
 def test_the_reports_for_somebody_who_read_3_of_360_similar_secrets_fit_on_a_screen(nodes: Any) -> None:
     node = nodes.node()
     node.start()

@@ -35,7 +35,7 @@ from lib.strict_iam import StrictIam
 from lib.web import Service
 from lib.wire import Listener
 
-pytestmark = pytest.mark.coffer_only
+pytestmark = [pytest.mark.coffer_only, pytest.mark.heavy]
 
 ACTIVE_THREADS = 64  # per thread pool; one mount may use half of them
 MANY = 40

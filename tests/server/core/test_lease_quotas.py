@@ -55,6 +55,7 @@ def test_rules_are_kept_listed_and_deleted(ready):
     root.list(LIMITS).refused(404)
 
 
+@pytest.mark.heavy
 def test_of_many_logins_at_once_as_many_succeed_as_there_is_room_for(ready):
     login(ready.root).ok(200)
     limit(ready.root, "a", path="auth/up", max_leases=10)
@@ -103,6 +104,7 @@ def test_a_new_leader_counts_what_there_is(nodes):
     refused(login(root))
 
 
+@pytest.mark.heavy
 def test_those_of_a_namespace_are_counted_there_and_below_it_only_if_the_limit_is_inheritable(ready):
     root, team, below = ready.root, ready.root.within("team"), ready.root.within("team/below")
     root.write("sys/namespaces/team").ok(200)

@@ -75,6 +75,7 @@ def test_a_long_list_holds_up_nobody(crowded):
 
 
 @pytest.mark.coffer_only
+@pytest.mark.heavy
 def test_a_large_body_holds_up_nobody(crowded):
     crowded.root.write("sys/mounts/transit", type="transit").ok(204)
     crowded.root.write("transit/keys/a").ok(200)

@@ -148,6 +148,7 @@ def test_what_a_mount_was_made_with_is_shown_for_who_would_make_it_anew_otherwis
     assert root.read(f"sys/mounts/{unique}/tune").ok(200).data["external_entropy_access"] is True
 
 
+@pytest.mark.heavy
 def test_hundreds_of_mounts_are_kept_whatever_changes_among_them(node):
     root = node.ready().root
     paths = [f"m{number}" for number in range(250)]
@@ -174,6 +175,7 @@ def test_hundreds_of_mounts_are_kept_whatever_changes_among_them(node):
 
 
 @pytest.mark.coffer_only
+@pytest.mark.heavy
 def test_random_changes_around_a_hundred_mounts_leave_each_at_its_path(node):
     """At a hundred, the table is split into parts, and joined again."""
     root, chance, mounted = node.ready().root, random.Random(1), {}  # path: description

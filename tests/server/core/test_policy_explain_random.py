@@ -12,7 +12,7 @@ import pytest
 from lib.client import Client
 from lib.seeds import seeds
 
-pytestmark = pytest.mark.coffer_only
+pytestmark = [pytest.mark.coffer_only, pytest.mark.heavy]
 
 SEEDS = seeds("EXPLAIN", "1-4")
 POLICIES = ["p0", "p1", "p2", "p3", "p4"]

@@ -39,7 +39,7 @@ def config(request, root: Client, unique: str) -> Iterator[str]:
     mount, path, fields = {
         "aws": (f"mounts/{unique}", f"{unique}/config/root", key),
         "database": (f"mounts/{unique}", f"{unique}/config/db", {
-            "plugin_name": PostgreSQL.plugin, "connection_url": "postgresql://{{username}}:{{password}}@127.0.0.1:9/x",
+            "plugin_name": "postgresql-database-plugin", "connection_url": "postgresql://{{username}}:{{password}}@127.0.0.1:9/x",
             "username": "u", "password": "p", "verify_connection": False}),
         "auth/aws": (f"auth/{unique}", f"auth/{unique}/config/client", key),
         "auth/ldap": (f"auth/{unique}", f"auth/{unique}/config", {"url": "ldap://127.0.0.1:9", "binddn": "cn=u", "bindpass": "p"}),

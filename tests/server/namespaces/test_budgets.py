@@ -14,7 +14,7 @@ from lib.production import NAMESPACE, Production
 from lib.strict_iam import StrictIam
 from lib.tenants import administrator
 
-pytestmark = pytest.mark.coffer_only
+pytestmark = [pytest.mark.coffer_only, pytest.mark.heavy]
 
 
 @pytest.fixture(scope="module")

@@ -8,7 +8,7 @@ import pytest
 from lib.holds import Hold, holdable
 from lib.process import wait_for
 
-pytestmark = pytest.mark.coffer_only
+pytestmark = [pytest.mark.coffer_only, pytest.mark.guard]
 
 RAW = {"Content-Type": "application/octet-stream"}
 EC2_ONLY = {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": "ec2:*", "Resource": "*"}]}

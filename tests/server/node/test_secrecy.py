@@ -10,7 +10,7 @@ from cryptography.hazmat.primitives.serialization import load_pem_private_key
 
 from lib.settings import coffer_bin
 
-pytestmark = pytest.mark.coffer_only
+pytestmark = [pytest.mark.coffer_only, pytest.mark.guard]
 
 SECRET = "PLANTED-secret-b7f3e1"
 PATH = "PLANTED-path-90cd52"

@@ -11,7 +11,7 @@ import pytest
 
 from lib.process import wait_for
 
-pytestmark = pytest.mark.coffer_only
+pytestmark = [pytest.mark.coffer_only, pytest.mark.guard]
 
 RAW = {"Content-Type": "application/octet-stream"}
 
@@ -193,6 +193,7 @@ def test_verify_says_whether_a_restore_would_be_taken(ready, nodes):
     assert verify(snapshot[:-1]).status == 400
 
 
+@pytest.mark.heavy
 def test_a_snapshot_larger_than_any_other_body_is_restored(ready):
     value = "x" * (6 << 20)
     for number in range(12):

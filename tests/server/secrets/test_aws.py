@@ -103,12 +103,13 @@ def test_without_any_keys_the_error_says_what_to_do(root, unique):
 
 
 def test_without_configuration_it_goes_to_aws_with_the_keys_of_its_environment(nodes):
-    node = nodes.node(env={"AWS_ACCESS_KEY_ID": "AKIAX", "AWS_SECRET_ACCESS_KEY": "s"})
+    dead_proxy = {"https_proxy": "http://127.0.0.1:1", "no_proxy": "127.0.0.1"}  # this machine may reach the real AWS
+    node = nodes.node(env={"AWS_ACCESS_KEY_ID": "AKIAX", "AWS_SECRET_ACCESS_KEY": "s", **dead_proxy})
     node.start()
     root = node.ready().root
     root.write("sys/mounts/aws", type="aws").ok(204)
     root.write("aws/roles/r", credential_type="session_token").ok(204)
-    root.read("aws/creds/r").refused(502, "cannot reach the AWS endpoint")  # there is none here
+    root.read("aws/creds/r").refused(502, "cannot reach the AWS endpoint")
     root.write("aws/config/rotate-root").refused(400, "no access_key")
 
 

@@ -15,7 +15,7 @@ from lib.node import Node
 from lib.process import wait_for
 from lib.strict_iam import StrictIam
 
-pytestmark = pytest.mark.coffer_only
+pytestmark = [pytest.mark.coffer_only, pytest.mark.heavy]
 
 POLICY = json.dumps({"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": "ec2:*", "Resource": "*"}]})
 EXPIRY_POLICY = "coffer+lease-end"

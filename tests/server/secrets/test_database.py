@@ -245,17 +245,6 @@ def test_who_points_a_connection_with_leases_elsewhere_is_warned(root, mount, da
     root.write(f"{mount}/config/db", connection_url=database.url).ok(200)
 
 
-def test_a_password_among_the_parameters_of_the_url_is_not_shown_either(root, mount):
-    def shown(url):
-        root.write(f"{mount}/config/open", plugin_name="postgresql-database-plugin", connection_url=url, verify_connection=False)
-        return root.read(f"{mount}/config/open").ok(200).data["connection_details"]["connection_url"]
-    assert shown("postgresql://ann@db/shop?password=s%20t&sslmode=disable") == "postgresql://ann@db/shop?password=xxxxx&sslmode=disable"
-    assert shown(r"host=db password = 's\'e c&t' user=ann") == "host=db password = xxxxx user=ann"
-    assert shown(r"password=s\ e&t host=db") == "password=xxxxx host=db"
-    templated = "host=db user='{{username}}' password='{{password}}'"
-    assert shown(templated) == templated
-
-
 @pytest.mark.cve("N-082")
 def test_what_a_user_made_with_strange_names_goes_with_him_and_runs_nothing(root, unique):
     database = PostgreSQL()

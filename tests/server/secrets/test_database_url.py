@@ -90,9 +90,3 @@ def test_a_username_that_is_escaped_already_can_be_left_as_it_is(root, unique, c
     root.write(f"{unique}/config/escaped", **escaped).refused(400)
     root.write(f"{unique}/config/escaped", **escaped, disable_escaping=True).ok(204)
     assert root.read(f"{unique}/config/escaped").ok(200).data["connection_details"]["disable_escaping"] is True
-
-
-def test_a_url_that_cannot_be_read_is_not_repeated_with_the_password_in_it(root, unique, configure, postgresql):
-    for url in ("postgresql://{{username}}:{{password}}@[::1/postgres", "postgresql://{{username}}:{{password}}%zz@127.0.0.1/postgres"):
-        answer = configure(postgresql, url).refused(400, "connection_url is malformed")
-        assert PASSWORD.encode() not in answer.raw

@@ -180,6 +180,7 @@ def by_password(server, root, ssh, tmp_path):
     (["ann@127.0.0.1", "-v"], "-p 2222 "), (["-p", "22022", "ann@127.0.0.1"], ""), (["127.0.0.1", "-oUser=ann", "-o", "Port=5"], ""),
     (["-l", "ann", "localhost", "mkdir", "-p", "x"], "-p 2222 "),
 ])
+@pytest.mark.heavy
 def test_a_password_is_for_the_user_and_the_host_that_ssh_is_told(server, ssh, by_password, words, added):
     verify = f'{server.binary} write -format=json {ssh}/verify otp="$SSHPASS" | tr -d " \\n"; echo; echo "$*"'
     verified, given = by_password(verify, *words)
@@ -188,6 +189,7 @@ def test_a_password_is_for_the_user_and_the_host_that_ssh_is_told(server, ssh, b
 
 
 @pytest.mark.coffer_only
+@pytest.mark.heavy
 def test_a_password_ends_with_the_session_if_its_owner_may_end_it(server, ssh, by_password, policy_token):
     [password] = by_password('echo "$SSHPASS"', "ann@localhost")
     server.client().write(f"{ssh}/verify", otp=password).refused(400, "OTP not found")

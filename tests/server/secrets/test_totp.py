@@ -8,8 +8,6 @@ import time
 import urllib.parse
 
 import pytest
-import zxingcpp
-from PIL import Image
 
 from lib.authenticator import code_of
 
@@ -31,6 +29,8 @@ def test_codes_are_those_of_the_rfc(root, totp, algorithm, digits):
 
 
 def test_an_app_that_scans_a_new_key_s_barcode_makes_the_codes_that_are_right(root, totp):
+    import zxingcpp
+    from PIL import Image
     made = root.write(f"{totp}/keys/ann", generate=True, issuer="Example & Co", account_name="ann@example.com", period=DAY).ok(200).data
     [scanned] = zxingcpp.read_barcodes(Image.open(io.BytesIO(base64.b64decode(made["barcode"]))))
     assert scanned.text == made["url"]
@@ -44,6 +44,8 @@ def test_an_app_that_scans_a_new_key_s_barcode_makes_the_codes_that_are_right(ro
 
 @pytest.mark.parametrize("size", [57, 58, 200, 2048])
 def test_a_barcode_is_as_wide_as_it_was_asked_to_be_and_can_be_read(root, totp, size):
+    import zxingcpp
+    from PIL import Image
     made = root.write(f"{totp}/keys/k", generate=True, issuer="a", account_name="b", qr_size=size).ok(200).data
     image = Image.open(io.BytesIO(base64.b64decode(made["barcode"])))
     assert image.size == (size, size)
