@@ -4,7 +4,6 @@ option(COFFER_TESTS "Build the unit tests" ON)
 option(COFFER_FUZZ "Build the fuzz targets (clang); only the fuzz preset adds the coverage that guides them" OFF)
 option(COFFER_FAILPOINTS "Build in the places where tests inject faults" OFF)
 option(COFFER_PORTABLE "Link in all libraries but glibc and OpenSSL, for any distribution (deploy/release.sh)" OFF)
-option(COFFER_PINNED "Compile the libraries of deploy/sources.txt even if the system has them, as portable and sanitizer builds do" OFF)
 option(COFFER_WERROR "End at warnings, which a newer compiler or library may add" OFF)
 set(COFFER_SANITIZE "" CACHE STRING "address,undefined or thread")
 

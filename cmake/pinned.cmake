@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # Compiles the libraries of deploy/sources.txt as targets of this project, so that they get its compiler, hardening and
-# sanitizers. The target "pinned" builds the libraries that are in use. The directory PINNED is laid out as an installation
+# sanitizers. The target "pinned" builds them all. The directory PINNED is laid out as an installation
 # prefix, which tests/lib/released.py uses to build earlier releases.
 set(PINNED ${CMAKE_BINARY_DIR}/pinned)
 add_custom_target(pinned)

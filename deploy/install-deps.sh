@@ -25,8 +25,7 @@ BUILD_NEEDS="build-essential:program:cc cmake:cmake:3.25 ninja-build:program:nin
     libqrencode-dev:library:libqrencode libpng-dev:library:libpng libp11-kit-dev:library:p11-kit-1 libidn2-dev:library:libidn2
     libnghttp2-dev:library:libnghttp2"
 TOUR_NEEDS="openssl:program:openssl python3-venv:python:ensurepip"
-# PACKAGE=VERSION-PREFIX. They only save time: what the system lacks, the build compiles from deploy/sources.txt.
-OPTIONAL_PACKAGES="libraft-dev=0.22.1- libh2o-evloop-dev=2.2.5 liblmdb-dev=0.9. libjansson-dev=2.14"
+CHECK_PACKAGES=liblmdb0 # tests edit a stopped node's state with it
 GO_VERSION=1.21 # the first that downloads the toolchain that a module asks for
 TEST_PACKAGES="build-essential python3-venv ccache
     curl jq haproxy nginx iproute2 wrk tcpdump procps git clang clang-tidy lld llvm libclang-rt-dev gnupg zsh fish postgresql
@@ -196,27 +195,20 @@ check_requirements() {
 
 # ---- Installing what this system offers ----
 
-# PACKAGE=VERSION for each that apt can install. One call, because each takes seconds in a container.
+# The packages that apt can install. One call, because each takes seconds in a container.
 candidates() {
-    printf '%s\n' "$@" | cut -d= -f1 | LC_ALL=C xargs apt-cache policy |
-        awk '/^[^ ]/ { sub(/:$/, ""); name = $0 } $1 == "Candidate:" && $2 != "(none)" { print name "=" $2 }'
+    LC_ALL=C apt-cache policy "$@" | awk '/^[^ ]/ { sub(/:$/, ""); name = $0 } $1 == "Candidate:" && $2 != "(none)" { print name }'
 }
 
-# install_offered PACKAGE[=VERSION-PREFIX] …
 install_offered() {
     need_root
     apt_update
-    available=$(candidates "$@") offered=''
+    available=$(candidates "$@")
     for package in "$@"; do
-        case $package in *=*) prefix=$package ;; *) prefix=$package= ;; esac
-        if echo "$available" | grep -q "^$prefix"; then
-            offered="$offered ${package%=*}"
-        else
-            say "skipping ${package%=*}: this system offers no suitable version"
-        fi
+        echo "$available" | grep -qxF "$package" || say "skipping $package: this system does not offer it"
     done
     # shellcheck disable=SC2086
-    apt_install $offered
+    apt_install $available
 }
 
 missing_packages() {
@@ -271,15 +263,15 @@ choose() {
     NEEDS=$BUILD_NEEDS PACKAGES=''
     has_apt || NEEDS="$NEEDS curl:program:curl" # for deploy/fetch-source.sh
     case $1 in
-    tour) NEEDS=$TOUR_NEEDS OPTIONAL_PACKAGES='' ;;
+    tour) NEEDS=$TOUR_NEEDS ;;
     build) ;;
-    demo) NEEDS="$NEEDS $TOUR_NEEDS" ;;
+    demo) NEEDS="$NEEDS $TOUR_NEEDS" PACKAGES=$CHECK_PACKAGES ;;
     test)
-        NEEDS="$NEEDS $TOUR_NEEDS" PACKAGES=$TEST_PACKAGES
+        NEEDS="$NEEDS $TOUR_NEEDS" PACKAGES="$CHECK_PACKAGES $TEST_PACKAGES"
         [ "$CODENAME" != trixie ] || PACKAGES="$PACKAGES openssl-provider-fips"
         ;;
-    portable) PACKAGES=$PORTABLE_PACKAGES OPTIONAL_PACKAGES='' ;;
-    release) PACKAGES="$PORTABLE_PACKAGES $RELEASE_PACKAGES" OPTIONAL_PACKAGES='' ;;
+    portable) PACKAGES=$PORTABLE_PACKAGES ;;
+    release) PACKAGES="$PORTABLE_PACKAGES $RELEASE_PACKAGES" ;;
     *) die "usage: install-deps.sh [tour|build|demo|test|portable|release] [--list]" ;;
     esac
 }
@@ -287,7 +279,7 @@ choose() {
 install_with_apt() {
     missing=$(missing_packages)
     # shellcheck disable=SC2086
-    [ -z "$missing" ] || install_offered ca-certificates $missing $OPTIONAL_PACKAGES
+    [ -z "$missing" ] || install_offered ca-certificates $missing
     case $1 in
     test) install_go ;;
     release)

@@ -5,7 +5,7 @@
 #   sh tests/bare.sh                        both commands in bookworm (Debian 12), trixie (13; the tests run without root) and other
 #   sh tests/bare.sh trixie 'COMMAND'       one command in one of them
 #
-# "other" is Debian 13 under another name, and without packages of the libraries in deploy/sources.txt.
+# "other" is Debian 13 under another name.
 #
 # Needs root, debootstrap and unshare. What is tested is the last commit, not the work tree. The systems lie in
 # $COFFER_BARE_DIR (default: build/bare) and are made anew each time; only debootstrap's result is kept beside them.
@@ -32,8 +32,6 @@ try_without_root() {
 make_other() {
     make_root trixie other
     printf '%s\n' 'PRETTY_NAME="Other Linux 1"' ID=other VERSION_ID=1 VERSION_CODENAME=first >"$DIR/other/usr/lib/os-release"
-    printf '%s\n' 'Package: libraft* libh2o* liblmdb-dev libjansson-dev' 'Pin: version *' 'Pin-Priority: -1' \
-        >"$DIR/other/etc/apt/preferences.d/missing"
 }
 
 main() {

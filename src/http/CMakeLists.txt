@@ -1,10 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
 # HTTP requests to other services.
 coffer_layer(coffer_http_client SOURCES curl.c go_errors.c http.c keep_alive.c pod.c trust.c trust_store.c websocket.c
-    websocket_handshake.c LINK coffer_crypto)
-target_include_directories(coffer_http_client SYSTEM PUBLIC ${CURL_INCLUDE})
-if(COFFER_PORTABLE)
-    target_link_libraries(coffer_http_client PUBLIC PkgConfig::CURL)
-else()
-    target_sources(coffer_http_client PRIVATE curl_library.c)
-endif()
+    websocket_handshake.c LINK coffer_crypto PkgConfig::CURL)

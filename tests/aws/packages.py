@@ -22,7 +22,7 @@ class Version:
         return re.findall(r"^```sh\n(.*?)^```", (self.source / "docs/operating/aws.md").read_text(), re.DOTALL | re.MULTILINE)
 
     def build(self) -> None:
-        """Builds a package with its real dependencies. The pinned libraries are linked in, as in a release, since Debian 13 has no h2o."""
+        """Builds a package with its real dependencies. Without COFFER_PINNED, 2.6.0 would need an h2o that Debian 13 lacks."""
         if not (self.folder / "build.ninja").exists():
             subprocess.run(["cmake", "-S", self.source, "-B", self.folder, "-G", "Ninja", *released.OPTIONS, "-DCOFFER_PINNED=ON"], check=True)
         subprocess.run(["cmake", "--build", self.folder, "--", "--quiet"], check=True)

@@ -16,9 +16,8 @@ from lib.node import Coffer
 
 WORKS = ("kv v2 read", "health, new connections", "kv v2 write", "approle login")
 CONNECTIONS = 128
-# By the name of the shared object; the first match counts.
-PARTS = {"kernel": r"\[kernel", "Coffer": "coffer", "C library": r"libc\.", "OpenSSL": "libssl|libcrypto", "h2o": "libh2o",
-         "jansson": "libjansson", "LMDB": "liblmdb", "others": ""}
+# By the name of the shared object; the first match counts. The pinned libraries are part of Coffer's.
+PARTS = {"kernel": r"\[kernel", "Coffer": "coffer", "C library": r"libc\.", "OpenSSL": "libssl|libcrypto", "others": ""}
 
 
 def measure(bed: Bed, work: str, seconds: int) -> dict[str, float]:

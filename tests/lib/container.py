@@ -36,7 +36,7 @@ def make_image(root: pathlib.Path, program: pathlib.Path | None = None) -> pathl
     for folder in "usr/bin", "proc", "dev":
         (root / folder).mkdir(parents=True)
     (root / "bin").symlink_to("usr/bin")
-    curl = re.findall(r"=> (\S+/libcurl\.so\.4)\n", _output("ldconfig", "-p"))[0]  # loaded at run time, except in a release
+    curl = re.findall(r"=> (\S+/libcurl\.so\.4)\n", _output("ldconfig", "-p"))[0]  # a build of 2.6.0 loads it at run time
     tools = [f"/usr/bin/{name}" for name in ("openssl", "nc.openbsd", "pgrep", "pkill", "tini", "dumb-init")]
     libraries = {curl, *re.findall(r"(/\S+) \(0x", _output("ldd", program, *tools, curl))}
     _output("cp", "--parents", "-L", "/usr/bin/busybox", *tools, *libraries, root)

@@ -47,7 +47,7 @@ def is_in_history(release: str) -> bool:
 
 
 def libraries() -> pathlib.Path:
-    """A prefix with the libraries that this system has no suitable package of. Releases before 2.2.0 cannot compile them."""
+    """A prefix with the pinned libraries. Releases before 2.2.0 cannot compile them."""
     folder = TOP / "build/released-libraries"
     subprocess.run(["cmake", "-S", TOP, "-B", folder, "-G", "Ninja", "-DCMAKE_BUILD_TYPE=Debug", "-DCOFFER_TESTS=OFF"],
                    stdout=subprocess.DEVNULL, check=True)
