@@ -18,7 +18,7 @@ int diagnose_try_seals(const json_t *from, const json_t *to, struct err *err)
     const json_t *settings = json_object_get(from, "settings");
     if (seal == NULL || seal->encrypt == NULL || strcmp(type, json_str(to, "type", "")) != 0)
         return err_set(err, ERR_INVALID, "seal \"%s\" is not configured", type);
-    unsigned char *key = secret_alloc(2 * BARRIER_KEY_SIZE), *opened = key + BARRIER_KEY_SIZE;
+    unsigned char *key = secret_alloc((size_t)2 * BARRIER_KEY_SIZE), *opened = key + BARRIER_KEY_SIZE;
     json_t *stored = NULL;
     random_bytes(key, BARRIER_KEY_SIZE);
     int rc = seal->check(settings, err);

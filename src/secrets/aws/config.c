@@ -162,12 +162,10 @@ static int check_key_is_whole(struct request *req, const char *stored_key)
 
 static int take_session_name_type(struct request *req, json_t *config)
 {
-    const char *type = field_str(req, "session_name_type", NULL);
-    if (type == NULL)
-        return OK;
+    const char *type = field_str(req, "session_name_type", "");
     if (*type != '\0' && strcmp(type, "IAM") != 0 && strcmp(type, "STS") != 0)
         return fail(req, ERR_INVALID, "session_name_type must be IAM or STS");
-    json_object_set_new(config, "session_name_type", json_string(*type != '\0' ? type : "IAM"));
+    optional_fields_into(req, (const char *const[]){"session_name_type", NULL}, config);
     return OK;
 }
 

@@ -16,9 +16,9 @@
 static int choose_name(struct request *req, const struct aws_session_order *order, const char **ret_name)
 {
     const char *given = field_str(req, "role_session_name", "");
+    const char *type = json_str_is(order->config, "session_name_type", "STS") ? "STS" : "IAM";
     if (*given == '\0')
-        return aws_name_for(req, order->config, order->role_name, json_str(order->config, "session_name_type", "IAM"),
-                            ret_name);
+        return aws_name_for(req, order->config, order->role_name, type, ret_name);
     if (strlen(given) < SESSION_NAME_MIN || strlen(given) > SESSION_NAME_MAX)
         return fail(req, ERR_INVALID, "role_session_name must have %d to %d characters", SESSION_NAME_MIN,
                     SESSION_NAME_MAX);

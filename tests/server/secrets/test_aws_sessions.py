@@ -286,6 +286,12 @@ def test_revoke_sessions_warns_of_a_role_in_another_account(admin: Client, uniqu
     assert role.arn in warning_of_write(revoke_sessions=True)
 
 
+def test_an_empty_session_name_type_means_iam(admin: Client, iam: StrictIam, unique: str) -> None:
+    config = iam.root_config(username_template="{{ .Type }}-{{ random 8 }}", session_name_type="")
+    mount(admin, unique, config, iam.roles.add("typed", ALLOW_ALL, session_names="IAM-*"))
+    assert works(iam, admin.read(f"{unique}/creds/r"))
+
+
 def test_a_denied_session_is_not_tried_under_another_name(admin: Client, iam: StrictIam, unique: str) -> None:
     mount(admin, unique, iam.root_config(username_template=TWO_NAMES), iam.roles.add("named", ALLOW_ALL, session_names="sess-*"))
     before = len(iam.calls())
