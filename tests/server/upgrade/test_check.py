@@ -164,16 +164,15 @@ def test_a_token_without_sudo_gets_a_warning_and_no_failure(old: Node) -> None:
 
 # ---- Rules that need more than one record ----
 
-@pytest.mark.upgrades
 def test_roles_whose_sessions_have_two_names_need_action_until_one_is_chosen(nodes: Any) -> None:
-    node = nodes.released("a63f8f64")  # later releases choose a name whenever a template is written
+    node = nodes.released(released.PREVIOUS, env={"COFFER_TEST_FORMAT": "5"})  # from format 6 on, writing a template chooses a name
     for mount, template in ("typed", "{{ .Type }}-{{ random 8 }}"), ("plain", "app-{{ random 8 }}"), ("default", ""):
         node.root.write(f"sys/mounts/{mount}", type="aws").ok()
         node.root.write(f"{mount}/config/root", access_key="AKIAX", secret_key="s", iam_endpoint=NOWHERE, sts_endpoint=NOWHERE,
                         username_template=template).ok()
         node.root.write(f"{mount}/roles/session", **SESSION).ok()
         node.root.write(f"{mount}/roles/user", credential_type="iam_user", iam_groups="a").ok()
-    node.binary = released.binary(released.PREVIOUS)
+    node.env.clear()
     node.restart()
     node.unseal()
     node.wait_active()
