@@ -24,6 +24,8 @@ from lib.process import wait_for
 from lib.production import ADMIN_POLICY, NAMESPACE, Production
 from lib.strict_iam import StrictIam
 
+pytestmark = pytest.mark.heavy
+
 WRAPPED = {"X-Vault-Wrap-TTL": "60"}
 
 

@@ -250,6 +250,7 @@ def test_a_list_is_answered_while_others_are_revoked_one_after_the_other(nodes):
 
 
 @pytest.mark.coffer_only
+@pytest.mark.heavy
 def test_whoever_fetches_a_long_list_holds_up_nobody_who_has_a_token(nodes):
     node = nodes.node(env=holdable("request.long_apart"))
     node.start()
@@ -399,6 +400,7 @@ def test_what_takes_long_is_done_where_nobody_waits_for_it(nodes):
 
 
 @pytest.mark.coffer_only
+@pytest.mark.heavy
 def test_long_answers_hold_up_nobody_who_wants_a_certificate(nodes):
     node = nodes.node()
     gate = node.folder / "gate"

@@ -285,6 +285,7 @@ def test_an_error_names_the_item_that_it_is_about(root, transit):
 
 
 @pytest.mark.cve("N-073")
+@pytest.mark.heavy
 def test_no_mix_of_type_and_options_is_more_than_the_clients_mistake(root, transit):
     operations = {"encrypt": {"plaintext": TEXT}, "decrypt": {"ciphertext": "vault:v1:" + b64(bytes(40))}, "sign": {"input": TEXT},
                   "verify": {"input": TEXT, "signature": "vault:v1:" + TEXT}, "hmac": {"input": TEXT},
