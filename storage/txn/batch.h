@@ -40,7 +40,7 @@ struct batch_count {
 };
 const struct batch_count *batch_counted(const struct batch *batch, size_t *ret_n);
 
-/* Starts an entry in an empty buffer; appends a batch to it, without its events if the format has none. */
+/* Starts an entry in an empty buffer; appends a batch to it. */
 void entry_begin(struct buf *entry, uint8_t format, int64_t time_ms);
 void entry_add(struct buf *entry, const struct batch *batch);
 

@@ -102,14 +102,11 @@ void entry_add_op(struct buf *entry, const struct entry_op *op)
         buf_put_block(entry, op->value, op->len);
 }
 
-/* Only here is it known whether events can be written: the format may have been raised since the batch was made. */
 void entry_add(struct buf *entry, const struct batch *batch)
 {
-    uint32_t n_events = entry_format(entry->data, entry->len) >= FORMAT_EVENTS ? batch->n_events : 0;
-    add_to_count(entry, batch->count + n_events);
+    add_to_count(entry, batch->count + batch->n_events);
     buf_put(entry, batch->ops.data, batch->ops.len);
-    if (n_events > 0)
-        buf_put(entry, batch->events.data, batch->events.len);
+    buf_put(entry, batch->events.data, batch->events.len);
 }
 
 /* An operation of any kind. */

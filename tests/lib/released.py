@@ -23,7 +23,6 @@ FIRST, PREVIOUS = RELEASES[0], RELEASES[-1]
 FORMATS = {"58f3790": 1, "a75b8110": 4, "a63f8f64": 5, "a40ff679": 6, "0533ff59": 6, "30cebe31": 6, "0c1b5559": 7, "87dbc122": 8}
 VERSIONS = {"58f3790": "2.0.0", "a75b8110": "2.1.0 (a75b8110)", "a63f8f64": "2.1.0", "a40ff679": "2.2.0", "0533ff59": "2.3.0",
             "30cebe31": "2.4.0", "0c1b5559": "2.5.0", "87dbc122": "2.6.0"}
-BEFORE_2_3 = "a40ff679"  # the last with the former rules for hand-overs and busy nodes
 BUILT = TOP / "build/released"
 CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache") / "coffer-tests"
 # Without the warnings of newer compilers, and without optimization, which takes longer than it saves.

@@ -267,7 +267,7 @@ void sim_disk_crash(struct node *node);
 void sim_disk_wipe(struct node *node);
 
 /* ---- sim_node.c ---- */
-/* Whether the run leaves out later faults and trials, because a test depends on what its seed does without them. */
+/* Whether the run leaves out later faults and trials, because the seeds of its planted bug were found without them. */
 bool sim_is_pinned(const struct world *world);
 void sim_node_start(struct node *node);
 void sim_node_crash(struct node *node);

@@ -205,7 +205,7 @@ static void change_members(struct world *world, struct node *leader)
 static unsigned draw_handicap(struct world *world)
 {
     static const unsigned all[] = {HANDICAP_SEALED, HANDICAP_LOW_DISK, HANDICAP_PLUGIN, HANDICAP_HINDERED};
-    if (world->bug != BUG_NONE || sim_is_pinned(world))
+    if (world->bug != BUG_NONE)
         return HANDICAP_SEALED;
     return all[sim_random(world, sizeof all / sizeof all[0])];
 }

@@ -210,10 +210,9 @@ static const struct driver_ops ops = {
 
 /* ---- Its life ---- */
 
-/* The seeds are those of CMakeLists.txt. */
 bool sim_is_pinned(const struct world *world)
 {
-    return world->bug == BUG_NONE ? world->seed == 9444 || world->seed == 87601 : world->bug <= BUG_TRIMS_UNAPPLIED;
+    return world->bug != BUG_NONE && world->bug <= BUG_TRIMS_UNAPPLIED;
 }
 
 static void tell_members(struct node *node)

@@ -5,6 +5,7 @@ import contextlib
 import pathlib
 import subprocess
 from collections.abc import Iterator
+from typing import Any
 
 import pytest
 
@@ -153,3 +154,12 @@ def test_a_slow_standby_gets_the_state_once_and_then_catches_up_from_the_log(nod
     goal = max(written() for _ in range(150))
     wait_for("it catches up", lambda: written() and confirmed() >= goal)
     assert standby.process.text()[earlier:].count("receiving the state") == 1
+
+
+def test_a_sealed_node_on_a_slow_disk_closes_its_files_before_it_exits(nodes: Any) -> None:
+    [node] = nodes.cluster(1, faults=True).ready().nodes
+    node.faults.delay("sync", 2500, "state/data.mdb")  # longer than a sealed node waits for its work to end
+    node.root.write("cubbyhole/a", x="1").ok(204)
+    node.root.write("sys/seal").ok(204)
+    node.stop()
+    assert "Ended at once" not in node.process.text()

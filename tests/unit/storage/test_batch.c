@@ -77,13 +77,13 @@ static int log_event(void *arg, const struct entry_event *event)
     return OK;
 }
 
-static void make_entry_with_events(struct buf *entry, uint8_t format)
+static void make_entry_with_events(struct buf *entry)
 {
     struct batch *batch = batch_at(0);
     batch_put_event(batch, &(struct entry_event){.value = "one", .len = 3});
     batch_put_delete(batch, (const unsigned char[STORE_KEY_SIZE]){0});
     batch_put_event(batch, &(struct entry_event){.realm = "AbC123", .value = "two", .len = 3});
-    entry_begin(entry, format, 1);
+    entry_begin(entry, FORMAT_EVENTS, 1);
     entry_add(entry, batch);
     entry_add(entry, batch);
     batch_free(batch);
@@ -93,7 +93,7 @@ static void test_events(void **state)
 {
     (void)state;
     struct buf entry = BUF_INIT, log = BUF_INIT;
-    make_entry_with_events(&entry, FORMAT_EVENTS);
+    make_entry_with_events(&entry);
     assert_int_equal(entry_walk(entry.data, entry.len, log_op, &log), OK);
     assert_int_equal(entry_walk_events(entry.data, entry.len, log_event, &log), OK);
     assert_string_equal(buf_str(&log), "- - :one AbC123:two :one AbC123:two ");
@@ -101,18 +101,6 @@ static void test_events(void **state)
         assert_int_equal(entry_walk_events(entry.data, len, log_event, &log), ERR_CORRUPT);
     entry.data[0] = FORMAT_EVENTS - 1;
     assert_int_equal(entry_walk(entry.data, entry.len, log_op, &log), ERR_CORRUPT);
-    buf_close(&entry);
-    buf_close(&log);
-}
-
-static void test_no_events(void **state)
-{
-    (void)state;
-    struct buf entry = BUF_INIT, log = BUF_INIT;
-    make_entry_with_events(&entry, FORMAT_EVENTS - 1);
-    assert_int_equal(entry_walk(entry.data, entry.len, log_op, &log), OK);
-    assert_int_equal(entry_walk_events(entry.data, entry.len, log_event, &log), OK);
-    assert_string_equal(buf_str(&log), "- - ");
     buf_close(&entry);
     buf_close(&log);
 }
@@ -215,7 +203,6 @@ int main(void)
         {"an entry gives back the operations of its batches in order", test_walk, NULL, NULL, NULL},
         {"an entry that was cut or lengthened is refused before anybody sees a part", test_cut, NULL, NULL, NULL},
         {"events are walked apart from writes, and are malformed in an older format", test_events, NULL, NULL, NULL},
-        {"an entry of an older format has its batches' writes without their events", test_no_events, NULL, NULL, NULL},
         {"an entry with any byte changed does no harm", test_garbled, NULL, NULL, NULL},
         {"what the visitor returns ends the walk", test_visit_fails, NULL, NULL, NULL},
         {"a read conflicts with a later change of the same, and only that", test_window, NULL, NULL, NULL},

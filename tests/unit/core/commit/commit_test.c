@@ -39,7 +39,7 @@ int64_t __wrap_clock_steady_us(void)
 uint8_t cluster_format(struct cluster *cluster)
 {
     (void)cluster;
-    return FORMAT_FIRST;
+    return FORMAT_OLDEST_PEER;
 }
 
 int64_t cluster_time_ns(struct cluster *cluster)

@@ -66,7 +66,7 @@ void cluster_status(struct cluster *cluster, struct cluster_status *ret)
 uint8_t cluster_format(struct cluster *cluster)
 {
     (void)cluster;
-    return FORMAT_FIRST;
+    return FORMAT_OLDEST_PEER;
 }
 
 enum cluster_room cluster_room(struct cluster *cluster)
