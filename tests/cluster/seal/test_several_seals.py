@@ -385,7 +385,8 @@ def test_an_unseal_key_that_an_older_leader_has_replaced_voids_the_copies_of_the
     rekey(old, old.keys.shares, secret_shares=1, secret_threshold=1)
     cluster.wait_level()
 
-    cluster.stop()
+    new.stop()  # first, or it would take over and renew the copies
+    old.stop()
     old.binary = new.binary = settings.coffer_bin()
     new.start()
     wait_health(new, {"east": True, "kms": False})
