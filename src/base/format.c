@@ -6,7 +6,7 @@
 #include "base/failpoint.h"
 
 #define OLDEST_PEER_RELEASE "2.6.0"
-_Static_assert(FORMAT_OLDEST_PEER == FORMAT_2_6, "name the first release with that format");
+_Static_assert(FORMAT_OLDEST_PEER == 8, "name the first release with that format");
 
 uint8_t format_newest(void)
 {

@@ -31,19 +31,9 @@
 #define FORMAT_OLDEST_PEER 8 /* that of the previous release, the only one that may run beside this one */
 #define FORMAT_NEWEST      9
 
-#define FORMAT_WITH_KEYS      2
-#define FORMAT_ANY_JSON       2
-#define FORMAT_VERSIONS_APART 2
-#define FORMAT_NAMESPACES     3
-#define FORMAT_MOUNTS_APART   3
-#define FORMAT_TOKENS_NAMED   3
-#define FORMAT_REALMS         4
-#define FORMAT_MOUNTS_LEAVE   4
-#define FORMAT_EVENTS         5
-#define FORMAT_2_2            6
-#define FORMAT_2_5            7
-#define FORMAT_2_6            8
-#define FORMAT_2_7            9
+#define FORMAT_WITH_KEYS 2
+#define FORMAT_EVENTS    5
+#define FORMAT_2_7       9
 
 /* FORMAT_NEWEST; a build with failpoints takes COFFER_TEST_FORMAT for it, to be the version after this one. */
 uint8_t format_newest(void);
