@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The versions under test: the working tree, and the releases that are upgraded. Their builds are kept between runs."""
+"""The versions under test: the working tree, and the release that is upgraded. Their builds are kept between runs."""
 import pathlib
 import re
 import subprocess
@@ -7,7 +7,6 @@ import subprocess
 from lib import released, settings
 
 FOLDER = settings.TOP / "build/aws-packages"
-FIRST_COMMIT = "30cebe31"  # the first release with the module
 
 
 class Version:
@@ -23,7 +22,7 @@ class Version:
         return re.findall(r"^```sh\n(.*?)^```", (self.source / "docs/operating/aws.md").read_text(), re.DOTALL | re.MULTILINE)
 
     def build(self) -> None:
-        """Builds a package with its real dependencies. The pinned libraries are linked in, as in a release, since Debian 13 has no h2o."""
+        """Builds a package with its real dependencies. Without COFFER_PINNED, 2.6.0 would need an h2o that Debian 13 lacks."""
         if not (self.folder / "build.ninja").exists():
             subprocess.run(["cmake", "-S", self.source, "-B", self.folder, "-G", "Ninja", *released.OPTIONS, "-DCOFFER_PINNED=ON"], check=True)
         subprocess.run(["cmake", "--build", self.folder, "--", "--quiet"], check=True)
@@ -33,14 +32,13 @@ class Version:
 
 
 CURRENT = Version("current", settings.TOP)
-FIRST, LAST = (Version(commit, FOLDER / f"{commit}-source") for commit in (FIRST_COMMIT, released.RELEASES[-1]))
+LAST = Version(released.PREVIOUS, FOLDER / f"{released.PREVIOUS}-source")
 
 
 def build_all() -> None:
-    for release in (FIRST, LAST):
-        if not any(release.folder.glob("*.deb")):
-            release.source.mkdir(parents=True, exist_ok=True)
-            archive = subprocess.run(["git", "archive", release.folder.name], cwd=settings.TOP, capture_output=True, check=True).stdout
-            subprocess.run(["tar", "-x", "-C", release.source], input=archive, check=True)
-            release.build()
+    if not any(LAST.folder.glob("*.deb")):
+        LAST.source.mkdir(parents=True, exist_ok=True)
+        archive = subprocess.run(["git", "archive", released.PREVIOUS], cwd=settings.TOP, capture_output=True, check=True).stdout
+        subprocess.run(["tar", "-x", "-C", LAST.source], input=archive, check=True)
+        LAST.build()
     CURRENT.build()

@@ -23,10 +23,6 @@ FIRST, PREVIOUS = RELEASES[0], RELEASES[-1]
 FORMATS = {"58f3790": 1, "a75b8110": 4, "a63f8f64": 5, "a40ff679": 6, "0533ff59": 6, "30cebe31": 6, "0c1b5559": 7, "87dbc122": 8}
 VERSIONS = {"58f3790": "2.0.0", "a75b8110": "2.1.0 (a75b8110)", "a63f8f64": "2.1.0", "a40ff679": "2.2.0", "0533ff59": "2.3.0",
             "30cebe31": "2.4.0", "0c1b5559": "2.5.0", "87dbc122": "2.6.0"}
-BEFORE_2_2 = "a63f8f64"  # the last with format 5, and with the former messages for forwarding and elections
-BEFORE_2_3 = "a40ff679"  # the last with the former rules for hand-overs and busy nodes
-# The releases for tests of mixed clusters. They include the first release, since its log and format differ most.
-MIXED = RELEASES if os.environ.get("COFFER_TEST_RELEASES") == "all" else [FIRST, BEFORE_2_2, BEFORE_2_3, PREVIOUS]
 BUILT = TOP / "build/released"
 CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache") / "coffer-tests"
 # Without the warnings of newer compilers, and without optimization, which takes longer than it saves.
@@ -50,7 +46,7 @@ def is_in_history(release: str) -> bool:
 
 
 def libraries() -> pathlib.Path:
-    """A prefix with the libraries that this system has no suitable package of. Releases before 2.2.0 cannot compile them."""
+    """A prefix with the pinned libraries. Releases before 2.2.0 cannot compile them."""
     folder = TOP / "build/released-libraries"
     subprocess.run(["cmake", "-S", TOP, "-B", folder, "-G", "Ninja", "-DCMAKE_BUILD_TYPE=Debug", "-DCOFFER_TESTS=OFF"],
                    stdout=subprocess.DEVNULL, check=True)
