@@ -336,10 +336,10 @@ static void allocate_indexes(struct matcher *matcher, struct arena *arena, const
         counts[rules[i].pattern.kind]++;
     *matcher = (struct matcher){.n_exact = table_size(counts[RULE_EXACT]), .n_segments = counts[RULE_SEGMENTS]};
     matcher->n_chains = matcher->n_segments > FEW_SEGMENTS ? table_size(matcher->n_segments) : 0;
-    matcher->exact = arena_alloc(arena, (matcher->n_exact + 1) * sizeof *matcher->exact);
-    matcher->prefixes = arena_alloc(arena, (counts[RULE_PREFIX] + 1) * sizeof *matcher->prefixes);
+    matcher->exact = arena_alloc(arena, (matcher->n_exact + 1) * sizeof(const struct acl_rule *));
+    matcher->prefixes = arena_alloc(arena, (counts[RULE_PREFIX] + 1) * sizeof(const struct acl_rule *));
     matcher->parents = arena_alloc(arena, (counts[RULE_PREFIX] + 1) * sizeof *matcher->parents);
-    matcher->segments = arena_alloc(arena, (matcher->n_chains + 1) * sizeof *matcher->segments);
+    matcher->segments = arena_alloc(arena, (matcher->n_chains + 1) * sizeof(struct segment_link *));
 }
 
 void matcher_build(struct matcher *matcher, struct arena *arena, const struct acl_rule *rules, size_t n)
@@ -351,7 +351,7 @@ void matcher_build(struct matcher *matcher, struct arena *arena, const struct ac
         else if (rules[i].pattern.kind == RULE_PREFIX)
             matcher->prefixes[matcher->n_prefixes++] = &rules[i];
     }
-    qsort(matcher->prefixes, matcher->n_prefixes, sizeof *matcher->prefixes, compare_prefixes);
+    qsort(matcher->prefixes, matcher->n_prefixes, sizeof(const struct acl_rule *), compare_prefixes);
     link_parents(matcher);
     index_segments(matcher, arena, rules, n);
 }
