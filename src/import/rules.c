@@ -44,6 +44,8 @@ static const struct kind {
      "A rule with a final slash does not match here, so another rule would allow more at: ", SLASH_ADVICE},
     {FOREIGN_SLASH, false, "#slash",
      "A rule with a final slash does not match here, so it grants nothing at: ", SLASH_ADVICE},
+    {FOREIGN_EXCEPTION, false, "#exceptions", "An exception in this policy also takes access away at: ",
+     "The policy itself is imported. See \"Exceptions\" on the page about policies."},
     {FOREIGN_TEMPLATE, false, "#deny",
      "Some clients have no value for the template of a deny. The old server skips that rule, but here it denies: ",
      "The policy itself is imported. Give those clients an entity with a value, or take the policy away from them."},
@@ -86,11 +88,11 @@ static void note_difference(const struct foreign_difference *difference, void *a
             add_example(review->found[i], difference->policy, difference->path);
 }
 
-static bool is_new(struct review *review, const struct principal *principal)
+static bool is_new(struct review *review, const char *holder, const json_t *policies)
 {
     struct buf key = BUF_INIT;
-    buf_puts(&key, principal_is_generic(principal) ? "*" : principal->token.entity_id);
-    json_put(&key, principal->token.policies);
+    buf_puts(&key, holder);
+    json_put(&key, policies);
     bool was_tried = json_object_get(review->tried, buf_str(&key)) != NULL;
     if (json_object_size(review->tried) == TRIED_MAX)
         json_object_clear(review->tried);
@@ -102,7 +104,7 @@ static bool is_new(struct review *review, const struct principal *principal)
 static int try_policies(struct request *page, struct review *review, struct principal *principal)
 {
     struct acl *acl;
-    if (!is_new(review, principal))
+    if (!is_new(review, principal_is_generic(principal) ? "*" : principal->token.entity_id, principal->token.policies))
         return OK;
     int rc = policy_simulate(page, principal, (struct policy_drafts){0}, NULL, &acl);
     if (rc != OK)
@@ -110,6 +112,9 @@ static int try_policies(struct request *page, struct review *review, struct prin
     policy_foreign_differences(page, acl, FOREIGN_SLASH, note_difference, review);
     policy_foreign_differences(page, acl, FOREIGN_TEMPLATE, note_difference, review);
     policy_foreign_differences(page, acl, FOREIGN_CAPITALS, note_difference, review);
+    /* This search costs more, so it runs once for all entities with the same policies. */
+    if (is_new(review, "all", token_all_policies(page, principal->token.policies, principal->token.identity_policies)))
+        policy_foreign_differences(page, acl, FOREIGN_EXCEPTION, note_difference, review);
     if (import_is_vault_since(review->import, 1, 13))
         policy_foreign_differences(page, acl, FOREIGN_LIST, note_difference, review);
     acl_unref(acl);

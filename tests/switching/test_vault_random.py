@@ -23,6 +23,8 @@ def is_reported(tenant: VaultTenant, request: Request, reasons: dict[str, str]) 
         lists, denies = (reasons.get(f"{name}#{cause}", "").partition(": ")[2].split(", ") for cause in ("list", "deny"))
         if request.method == "LIST" and any(covers(path, request.path) for path in lists):
             return True
+        if f"{name}#exceptions" in reasons and tenant.has_deny_inside_grant(request.holder, request.path.partition("?")[0]):
+            return True
         if tenant.denies_by_template(request.holder, request.path):
             if f"{name}#templates" in reasons and tenant.has_forbidden_value(request.holder):
                 return True

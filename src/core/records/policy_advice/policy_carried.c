@@ -11,18 +11,19 @@
 
 struct search {
     struct request req; /* only its memory is used */
-    struct acl *acl;
+    const struct acl *acl;
     const struct acl_place *mounts;
     size_t n_mounts;
     struct arena arena; /* for one rule */
-    json_t *found;      /* the path of a rule → its description */
+    carried_visitor *visit;
+    void *arg;
 };
 
 static struct acl_place place_of(const struct search *search, const char *path)
 {
     for (const struct acl_place *mount = search->mounts; mount < search->mounts + search->n_mounts; mount++)
         if (str_starts_with(path, mount->path))
-            return (struct acl_place){path, mount->mount_len, mount->routes};
+            return (struct acl_place){path, mount->mount_len, mount->routes, mount->keeps_case};
     return (struct acl_place){path};
 }
 
@@ -33,15 +34,12 @@ static void try_capability(struct search *search, const char *path, unsigned cap
     struct acl_verdict verdict = {ACL_ALLOWED, matcher_find(&search->acl->matcher, path, as_list)};
     if (verdict.rule == NULL || !(verdict.rule->capabilities & ~verdict.rule->limits.controlled & capability))
         return;
-    inquiry.route = acl_place_route(
-        &(struct acl_place){sample_for_router(&search->arena, path), inquiry.place.mount_len, inquiry.place.routes},
-        capability);
+    struct acl_place routable = inquiry.place;
+    routable.path = sample_for_router(&search->arena, path);
+    inquiry.route = acl_place_route(&routable, capability);
     apply_exceptions(inquiry, &verdict);
-    const char *rule = verdict.carry.grant != NULL && verdict.rule != NULL
-                           ? sample_of_rule(&search->arena, &verdict.rule->pattern)
-                           : NULL;
-    if (rule != NULL && json_object_get(search->found, rule) == NULL)
-        json_object_set_new(search->found, rule, json_sprintf("%s (at %s)", rule, path));
+    if (verdict.carry.grant != NULL && verdict.rule != NULL)
+        search->visit(verdict.rule, path, search->arg);
 }
 
 static void try_sample(struct search *search, const char *sample)
@@ -71,6 +69,23 @@ static void try_pattern(struct search *search, const struct rule_pattern *patter
     arena_close(&search->arena);
 }
 
+void acl_visit_carried(const struct acl *acl, const struct acl_place *mounts, size_t n_mounts, carried_visitor *visit,
+                       void *arg)
+{
+    struct search search = {.acl = acl, .mounts = mounts, .n_mounts = n_mounts, .visit = visit, .arg = arg};
+    for (size_t i = 0; i < acl->guards.n; i++)
+        try_pattern(&search, &acl->guards.readings[i].pattern);
+    for (size_t i = 0; i < acl->n_rules; i++)
+        if (!rule_is_guard(&acl->rules[i]) && !acl->rules[i].is_usual)
+            try_pattern(&search, &acl->rules[i].pattern);
+    for (size_t i = 0; i < search.req.n_owned; i++)
+        json_decref(search.req.owned[i]);
+    free(search.req.owned);
+    arena_close(&search.req.arena);
+}
+
+/* ---- One policy ---- */
+
 /* Templates stay as literal text. NULL if the text is no policy. */
 static struct acl *acl_of(struct arena *arena, const char *text, bool is_beside_wide)
 {
@@ -88,29 +103,29 @@ static struct acl *acl_of(struct arena *arena, const char *text, bool is_beside_
     return acl;
 }
 
-static void search_close(struct search *search)
+/* `found` maps the path of a rule to its description. */
+static void describe_once(const struct acl_rule *rule, const char *path, void *found)
 {
-    for (size_t i = 0; i < search->req.n_owned; i++)
-        json_decref(search->req.owned[i]);
-    free(search->req.owned);
-    arena_close(&search->req.arena);
-    acl_unref(search->acl);
-    json_decref(search->found);
+    json_t *written = json_sprintf("%s%s", rule->pattern.text, rule->pattern.is_prefix ? "*" : "");
+    const char *name = json_string_value(written);
+    if (name != NULL && json_object_get(found, name) == NULL)
+        json_object_set_new(found, name, json_sprintf("%s (at %s)", name, path));
+    json_decref(written);
 }
 
 json_t *policy_carried_rules(const char *text, const struct acl_place *mounts, size_t n_mounts, bool is_beside_wide)
 {
-    struct search search = {.mounts = mounts, .n_mounts = n_mounts, .found = json_object()};
-    const struct acl *acl = search.acl = acl_of(&search.req.arena, text, is_beside_wide);
-    json_t *descriptions = json_array(), *description;
+    json_t *found = json_object(), *descriptions = json_array(), *description;
     const char *rule;
-    for (size_t i = 0; acl != NULL && i < acl->guards.n; i++)
-        try_pattern(&search, &acl->guards.readings[i].pattern);
-    for (size_t i = 0; acl != NULL && i < acl->n_rules; i++)
-        if (!rule_is_guard(&acl->rules[i]))
-            try_pattern(&search, &acl->rules[i].pattern);
-    json_object_foreach(search.found, rule, description)
+    struct arena arena;
+    arena_init(&arena);
+    struct acl *acl = acl_of(&arena, text, is_beside_wide);
+    if (acl != NULL)
+        acl_visit_carried(acl, mounts, n_mounts, describe_once, found);
+    json_object_foreach(found, rule, description)
         json_array_append(descriptions, description);
-    search_close(&search);
+    json_decref(found);
+    acl_unref(acl);
+    arena_close(&arena);
     return descriptions;
 }

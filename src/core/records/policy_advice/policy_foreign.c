@@ -14,6 +14,7 @@
 #include "core/records/mount/mount.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/policy/policy_sample.h"
+#include "core/records/policy_advice/policy_carried.h"
 
 struct search {
     struct request *req; /* req->mount is the mount whose routes are tried */
@@ -73,7 +74,7 @@ static bool allows_more(const struct acl_rule *a, const struct acl_rule *b, cons
 /* If the merged rule is a deny, visits only the policies that contribute the deny. */
 static void visit_policies(const struct search *search, const struct acl_rule *rule, const char *path, bool is_more)
 {
-    const char *engine = search->req->mount->engine->type;
+    const char *engine = search->cause != FOREIGN_EXCEPTION ? search->req->mount->engine->type : NULL;
     for (size_t i = 0; i < rule->n_grants; i++)
         if (rule->capabilities != CAP_DENY || rule->grants[i].capabilities == CAP_DENY)
             search->visit(&(struct foreign_difference){search->cause, is_more, rule->grants[i].policy, path, engine},
@@ -226,6 +227,23 @@ static void try_spelling(struct search *search, const struct rule_pattern *patte
     end_sample(search);
 }
 
+static void visit_exception(const struct acl_rule *rule, const char *path, void *search)
+{
+    visit_policies(search, rule, path, false);
+}
+
+static void try_exceptions(struct search *search)
+{
+    struct request *req = search->req;
+    size_t n = mount_table_count(req->mounts);
+    struct acl_place *mounts = arena_alloc(&search->arena, (n + 1) * sizeof *mounts);
+    for (size_t i = 0; i < n; i++) {
+        const struct mount *mount = mount_table_at(req->mounts, i);
+        mounts[i] = acl_place_in(req, mount, arena_join(&search->arena, req->namespace->path, mount->path, NULL));
+    }
+    acl_visit_carried(search->acl, mounts, n, visit_exception, search);
+}
+
 void policy_foreign_differences(struct request *req, const struct acl *acl, enum foreign_cause cause,
                                 foreign_visitor *visit, void *arg)
 {
@@ -239,7 +257,9 @@ void policy_foreign_differences(struct request *req, const struct acl *acl, enum
     }
     struct search search = {.req = req, .acl = acl, .cause = cause, .visit = visit, .arg = arg};
     arena_init(&search.arena);
-    for (size_t i = 0; i < acl->n_rules; i++)
+    if (cause == FOREIGN_EXCEPTION)
+        try_exceptions(&search);
+    for (size_t i = 0; cause != FOREIGN_EXCEPTION && i < acl->n_rules; i++)
         (cause == FOREIGN_LIST ? try_lists : try_spelling)(&search, &acl->rules[i].pattern);
     arena_close(&search.arena);
 }

@@ -6,18 +6,19 @@
 #include "core/records/policy/policy.h"
 
 enum foreign_cause {
-    FOREIGN_LIST,     /* Vault prefers a wildcard rule that matches a directory without its final slash */
-    FOREIGN_CAPITALS, /* Vault and OpenBao match a name as sent, not in lower case */
-    FOREIGN_SLASH,    /* Vault and OpenBao match a mount's name with its final slash */
-    FOREIGN_TEMPLATE, /* Vault and OpenBao skip a deny whose template has no value */
+    FOREIGN_LIST,      /* Vault prefers a wildcard rule that matches a directory without its final slash */
+    FOREIGN_CAPITALS,  /* Vault and OpenBao match a name as sent, not in lower case */
+    FOREIGN_SLASH,     /* Vault and OpenBao match a mount's name with its final slash */
+    FOREIGN_TEMPLATE,  /* Vault and OpenBao skip a deny whose template has no value */
+    FOREIGN_EXCEPTION, /* Vault and OpenBao apply an exception only where it wins as written */
 };
 
 struct foreign_difference {
     enum foreign_cause cause;
     bool allows_more;   /* Coffer allows more; otherwise it allows less */
-    const char *policy; /* has the deciding rule in Vault (for FOREIGN_TEMPLATE: in Coffer) */
+    const char *policy; /* has the deciding rule in Vault (for the last two causes: in Coffer) */
     const char *path;   /* an example, which may have wildcards */
-    const char *engine; /* the type of the engine at that path; NULL for FOREIGN_TEMPLATE */
+    const char *engine; /* the type of the engine at that path; NULL for the last two causes */
 };
 
 /* `difference` is valid only during the call. The same difference may be reported more than once. */
