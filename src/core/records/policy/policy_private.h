@@ -302,7 +302,7 @@ struct acl {
     struct acl *original; /* of a result of acl_under(): the ACL that owns all members but the ceiling */
 };
 
-/* An ACL that allows only what both allow. Both have their templates filled. Takes over their references. */
+/* An ACL that allows only what both allow. Takes over their references. To fill it, fill the two. */
 struct acl *acl_under(struct acl *acl, struct acl *ceiling);
 /* A new ACL in which each template stands for its own text. The arena is for temporary use. */
 struct acl *acl_filled_literally(struct arena *arena, const struct acl *acl);

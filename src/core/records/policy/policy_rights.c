@@ -33,6 +33,10 @@
 #define FEW             4  /* looking up this many policies is as fast as the cache, so it is skipped */
 #define NAME_SIZE       64 /* memory overhead of a JSON string, without its text */
 
+/* Markers in the key of an ACL. No policy's name has such a length. */
+#define VALUES_FOLLOW   UINT32_MAX
+#define CEILING_FOLLOWS (UINT32_MAX - 1)
+
 /* A cache entry: a caller's rights, and the records that they were derived from (`basis`). */
 struct rights {
     atomic_int refs;
@@ -166,11 +170,35 @@ static int make_acl(struct request *req, struct token *token, struct buf *acl_ke
     return OK;
 }
 
+/* Puts *acl under the ACL of the token without its scope, and caches the two as one. Releases it after an error. */
+static int add_ceiling(struct request *req, const struct token *token, struct buf *acl_key, struct acl **acl)
+{
+    struct token unscoped = *token;
+    struct buf key = BUF_INIT;
+    struct acl *ceiling;
+    unscoped.entity_scope = NULL;
+    int rc = make_acl(req, &unscoped, &key, &ceiling);
+    if (rc != OK)
+        acl_unref(*acl);
+    *acl = rc == OK ? acl_under(*acl, ceiling) : NULL;
+    if (rc == OK && key.len > 0 && acl_key->len > 0) {
+        buf_put_u32(acl_key, CEILING_FOLLOWS);
+        buf_put_block(acl_key, key.data, key.len);
+        acl_keep(acl_key, *acl);
+    } else {
+        buf_clear(acl_key);
+    }
+    buf_close(&key);
+    return rc;
+}
+
 static int make_and_cache(struct request *req, struct token *token, const struct buf *who, struct buf *acl_key,
                           struct acl **ret_acl)
 {
     basis_begin(req->txn);
     int rc = make_acl(req, token, acl_key, ret_acl);
+    if (rc == OK && token->has_ceiling)
+        rc = add_ceiling(req, token, acl_key, ret_acl);
     return cache_rights(req, rc, who, token, acl_key);
 }
 
@@ -242,7 +270,7 @@ static int fill_acl(struct request *req, struct template_subject subject, struct
     bool *is_refused = arena_alloc(&req->arena, (n + 1) * sizeof *is_refused);
     bool is_cached = key->len > 0;
     if (is_cached)
-        buf_put_u32(key, UINT32_MAX); /* ends the policy names: no name has this length */
+        buf_put_u32(key, VALUES_FOLLOW);
     for (size_t i = 0; i < n; i++) {
         struct holder holder = {.req = req, .subject = subject, .refused = templates[i].refused};
         int rc = template_fill(&req->arena, templates[i].text, value_of_holder, &holder, &filled[i]);
@@ -312,14 +340,39 @@ int rights_fill(struct request *req, const struct token *token, struct acl **acl
     return fill_acl(req, holder_subject(token), &no_key, acl);
 }
 
-/* Builds the ACL while the request is in the token's own namespace. */
+/* Fills one of the two parts of a scoped token's ACL, whose key is `key`. */
+static int fill_part(struct request *req, const struct token *token, const struct buf *key, bool is_ceiling,
+                     struct acl **part)
+{
+    struct buf own_key = BUF_INIT;
+    if (key->len > 0) {
+        buf_put(&own_key, key->data, key->len);
+        buf_put_u8(&own_key, is_ceiling);
+    }
+    int rc = find_filled_acl(req, token, &own_key, part);
+    buf_close(&own_key);
+    return rc;
+}
+
+static int fill_parts(struct request *req, const struct token *token, const struct buf *key, struct acl **acl)
+{
+    struct acl *own = acl_ref((*acl)->original), *ceiling = acl_ref((*acl)->ceiling);
+    int rc = fill_part(req, token, key, false, &own);
+    if (rc == OK)
+        rc = fill_part(req, token, key, true, &ceiling);
+    acl_unref(*acl);
+    *acl = acl_under(own, ceiling);
+    return rc;
+}
+
+/* Builds the ACL while the request is in the token's own namespace. A ceiling has all templates of the ACL below it. */
 static int acl_at_home(struct request *req, struct token *token, const char *path, struct acl **ret_acl)
 {
     struct buf key = BUF_INIT;
     struct acl *acl;
     int rc = find_acl(req, token, &key, &acl);
-    if (rc == OK && token->entity_id[0] != '\0' && acl_wants_values(acl, path)) {
-        rc = find_filled_acl(req, token, &key, &acl);
+    if (rc == OK && token->entity_id[0] != '\0' && acl_wants_values(token->has_ceiling ? acl->ceiling : acl, path)) {
+        rc = token->has_ceiling ? fill_parts(req, token, &key, &acl) : find_filled_acl(req, token, &key, &acl);
         if (rc != OK)
             acl_unref(acl);
     }
@@ -329,27 +382,12 @@ static int acl_at_home(struct request *req, struct token *token, const char *pat
     return rc;
 }
 
-/* Replaces *acl, or releases it after an error. */
-static int add_ceiling(struct request *req, const struct token *token, const char *path, struct acl **acl)
-{
-    struct token unscoped = *token;
-    struct acl *ceiling;
-    unscoped.entity_scope = NULL;
-    int rc = acl_at_home(req, &unscoped, path, &ceiling);
-    if (rc != OK)
-        acl_unref(*acl);
-    *acl = rc == OK ? acl_under(*acl, ceiling) : NULL;
-    return rc;
-}
-
 int policy_acl(struct request *req, struct token *token, const char *path, struct acl **ret_acl)
 {
     const struct namespace *was = namespace_visit(req, token->namespace);
     int rc = salvage_lock_check(req);
     if (rc == OK)
         rc = acl_at_home(req, token, path, ret_acl);
-    if (rc == OK && token->has_ceiling)
-        rc = add_ceiling(req, token, path, ret_acl);
     namespace_visit(req, was);
     return rc;
 }

@@ -94,7 +94,7 @@ static json_t *new_record(const struct token_order *order, const char *accessor,
         json_object_set(record, "internal", order->internal);
     if (json_array_size(order->bound_cidrs) > 0)
         json_object_set(record, "bound_cidrs", order->bound_cidrs);
-    if (order->mount != NULL)
+    if (order->mount != NULL && !order->is_batch) /* it is for renewing too */
         json_object_set_new(record, "mount", json_string(order->mount->uuid));
     return record;
 }
