@@ -142,6 +142,9 @@ static int check_person(struct request *req, struct asked *asked)
     int rc = OK;
     if (req->token->entity_id[0] == '\0')
         refuse(asked, "access_denied", "identity entity must be associated with the request");
+    else if (req->token->entity_scope !=
+             NULL) /* the application would give it the rights of all of the entity's groups */
+        refuse(asked, "access_denied", "a token that was created with named policies cannot log in as its creator");
     else if ((rc = client_admits(req, asked->client, req->token->entity_id, &is_in)) == OK && !is_in)
         refuse(asked, "access_denied", "identity entity not authorized by client assignment");
     else if (age_s(req) > field_int(req, "max_age", INT64_MAX))

@@ -334,8 +334,9 @@ def test_a_restored_copy_accepts_the_originals_tokens_but_not_the_reverse(nodes)
     assert copies.accepted(second, old) == copies.accepted(second, new) == every and not copies.accepted(copy, copies.issue(second))
     copy.restart()
     assert copies.accepted(copies.open(copy), new) == every
+    assert copies.accepted(second, copies.issue(copy)) == every, "a restart gives it no other key"
     copies.restore(copy, copy, "snapshot")
-    assert copies.accepted(second, copies.issue(copy)) == every, "neither a restart nor its own snapshot gives it another key"
+    assert copies.accepted(copy, new) == every and not copies.accepted(original, copies.issue(copy))
     copies.restore(original, copy, "snapshot")  # needs no force: the copy has the original's keys
     assert not copies.accepted(original, copies.issue(copy))
 

@@ -232,6 +232,15 @@ def test_the_child_keeps_the_entity_for_templates_and_revocation(team: Team) -> 
     assert not reads(child)
 
 
+def test_the_child_cannot_log_in_to_an_application_as_its_creator(team: Team) -> None:
+    team.admin.write("identity/oidc/client/wiki", redirect_uris="http://localhost/back", assignments="allow_all").ok()
+    asked = {"client_id": team.admin.read("identity/oidc/client/wiki").ok(200).data["client_id"], "scope": "openid",
+             "response_type": "code", "redirect_uri": "http://localhost/back"}
+    path = "identity/oidc/provider/default/authorize"
+    assert create(team.ann.client).read(path, **asked).ok(200).json["code"]
+    assert create(team.ann.client, policies=["app"]).read(path, **asked).ok(400).json["error"] == "access_denied"
+
+
 def test_every_report_on_the_child_agrees_with_its_requests(team: Team) -> None:
     team.restrict(rule("kv/app/key", "deny"))
     child = create(team.ann.client, policies=["app"])
