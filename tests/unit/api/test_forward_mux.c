@@ -67,8 +67,8 @@ static int set_up(void **state)
         body[i] = (unsigned char)(i % 251);
     memset(calls, 0, sizeof calls);
     n_begun = n_complete = 0;
-    mux_init(&standby, false, &sender, NULL);
-    mux_init(&active, false, &receiver, &active);
+    mux_init(&standby, &sender, NULL);
+    mux_init(&active, &receiver, &active);
     return 0;
 }
 
