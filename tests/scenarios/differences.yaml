@@ -138,10 +138,10 @@
   request: ["POST auth/token/*-accessor", POST sys/capabilities-accessor, POST identity/entity-alias]
   in: [namespaces_tokens, namespaces_identity]
 
-- why: A member from another namespace is the client's mistake, and the error names it.
+- why: A member that does not exist, or only in another namespace, is the client's mistake, and the error says so.
   at: [status, errors.0]
   request: POST identity/group
-  in: [namespaces_identity]
+  in: [identity_groups, namespaces_identity]
 
 - why: A namespace that there is not is answered alike, whichever header names it.
   at: [status, errors.0, header x-vault-inline-auth-failed]

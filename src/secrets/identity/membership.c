@@ -7,7 +7,6 @@
 #include "base/json.h"
 #include "core/records/identity/holder.h"
 #include "core/records/identity/member.h"
-#include "core/records/namespace/namespace.h"
 #include "secrets/identity/identity_private.h"
 
 #define CLEAR_AT_ONCE 200
@@ -24,14 +23,6 @@ static int remove_child(struct request *req, const char *group_id, json_t *child
     ids_remove(child, "parents", group_id);
     int rc = save(req, GROUP, child);
     return rc == OK ? registry_set_remove(req, CHILDREN, group_id, json_str(child, "id", "")) : rc;
-}
-
-/* In a namespace, an unknown ID is usually one of a parent namespace. Elsewhere, the answer is Vault's. */
-static int refuse_unknown(struct request *req, const char *noun, const char *id)
-{
-    if (namespace_is_top(req->namespace))
-        return fail(req, ERR_INTERNAL, INSIDE("invalid %s ID \"%.64s\""), noun, id);
-    return fail(req, ERR_INVALID, "invalid %s ID \"%.64s\": a member must be in the group's own namespace", noun, id);
 }
 
 /* Has each id that is in one list and not in the other go through fn. */
@@ -52,7 +43,8 @@ static int for_each_but(struct request *req, enum registry_kind kind, const json
         json_object_set_new(known, text, json_true());
         rc = registry_get(req, kind, text, &record);
         if (rc == ERR_NOTFOUND)
-            rc = refuse_unknown(req, kind == ENTITY ? "entity" : "member group", text);
+            rc = fail(req, ERR_INVALID, "invalid %s ID \"%.64s\": a member must exist in the group's own namespace",
+                      kind == ENTITY ? "entity" : "member group", text);
         if (rc == OK)
             rc = fn(req, group_id, record);
         if (rc != OK)

@@ -26,7 +26,6 @@ MEANT = [
         (r"/auth/userpass/", r"username does not exist"),
         (r"/cubbyhole", r"missing (path|data fields)"),
         (r"/identity/", r"(custom_metadata validation failed|invalid (entity|group) metadata): "),
-        (r"/identity/group", r'invalid (entity|member group) ID "'),
     )),
 ]
 
