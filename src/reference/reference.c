@@ -118,6 +118,7 @@ static const char beginning[] =
     "| [What ends a credential](credentials.md) | every kind of credential against every way to end it |\n"
     "| [Secrets in the environment](environment.md) | references of `coffer run`, .env and YAML files |\n"
     "| [Responses](responses.md) | reasons for refusals, states of leases, health problems and headers |\n"
+    "| [Where Coffer is stricter](stricter.md) | defaults that allow less than Vault's clients may expect |\n"
     "| [Events](events.md) | event types, the members of messages, and close codes |\n"
     "| [Metrics](metrics.md) | every metric that a node reports |\n"
     "| [Limits](limits.md) | limits on sizes, counts and times |\n\n"
