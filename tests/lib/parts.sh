@@ -104,14 +104,15 @@ lint() {
 
 # replay RELEASE: checks that what the release stored opens, whole. For the last release, also that its recorded requests get the same
 # responses, apart from those listed in tests/corrected, and that none of its routes, fields, commands, flags and settings is gone.
+# The servers have taken the changelog's steps: see tests/upgraded.
 replay() {
     say "replaying $1"
     if [ "$1" != "$LAST_RELEASE" ]; then
-        recordings check build/test/coffer "$RECORDED/$1" --stored
+        recordings check tests/upgraded/coffer "$RECORDED/$1" --stored
         return
     fi
     differs=0
-    recordings check build/test/coffer "$RECORDED/$1" --corrected "tests/corrected/$1.txt" || differs=1
+    recordings check tests/upgraded/coffer "$RECORDED/$1" --corrected "tests/corrected/$1.txt" || differs=1
     recordings surface-check "$RECORDED/$1/surface.txt" build/test/coffer || differs=1
     return $differs
 }
