@@ -34,8 +34,12 @@ static int reply_token(struct request *req, const struct token *token, const cha
     int rc = is_known ? OK : holder_policies(req, token->entity_id, &policies);
     if (rc != OK)
         return rc;
+    struct token shown = *token;
+    policies = token_scoped_policies(req, token->entity_scope, policies);
+    if (token->entity_scope != NULL && token->role[0] == '\0') /* Terraform looks here for the policies that it named */
+        shown.policies = (json_t *)token_all_policies(req, token->policies, policies);
     buf_reserve(&text, 1024);
-    token_put(&text, req, token, token_scoped_policies(req, token->entity_scope, policies), show_id);
+    token_put(&text, req, &shown, policies, show_id);
     reply_data_text(req, &text);
     return OK;
 }

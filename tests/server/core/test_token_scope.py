@@ -131,7 +131,8 @@ def test_a_named_policy_of_a_group_counts_only_while_the_entity_has_it(team: Tea
     child = create(team.ann.client, policies=["PROD", "creator"])
     family = [child, create(child), create(child, policies=["prod"]), create(child, policies=["prod"], type="batch")]
     assert [reads(token) for token in family] == 4 * [{"prod/db"}]
-    assert child.read("auth/token/lookup-self").ok(200).data["identity_policies"] == ["prod"]
+    seen = child.read("auth/token/lookup-self").ok(200).data
+    assert (seen["identity_policies"], seen["policies"]) == (["prod"], ["creator", "default", "prod"])
     team.give("wide")
     assert not any(map(reads, family))
     child.write("auth/token/create", policies=["prod"]).refused(400, "subset of parent")
