@@ -26,11 +26,17 @@ static const char *check_quotes(struct arena *arena, const struct rule *rule)
                : NULL;
 }
 
-static const char *check_wildcard(struct arena *arena, const struct rule *rule)
+static bool has_inner_star(const struct rule *rule)
 {
     const char *star = strchr(rule->path, '*');
+    return star != NULL && star[1] != '\0';
+}
+
+/* In a rule with a template, an inner '*' stays literal. */
+static const char *check_wildcard(struct arena *arena, const struct rule *rule)
+{
     (void)arena;
-    return star != NULL && star[1] != '\0' && !rule->is_guard
+    return has_inner_star(rule) && (!rule->is_guard || strstr(rule->path, "{{") != NULL)
                ? "* is a wildcard only at the end. Use + for one whole segment"
                : NULL;
 }
@@ -122,7 +128,32 @@ const char *policy_lint_path(struct arena *arena, const char *path, bool is_list
     return find_mistake(arena, rule_of(path, is_list, mounts));
 }
 
-static void check_rule(const struct hcl_item *item, json_t *mounts, json_t *warnings)
+static bool is_rule(const struct hcl_item *item)
+{
+    return strcmp(item->key, "path") == 0 && item->n_labels == 1;
+}
+
+static bool has_rule_for(const struct hcl_body *root, const char *path)
+{
+    for (const struct hcl_item *item = root->items; item < root->items + root->n_items; item++)
+        if (is_rule(item) && strcmp(item->labels[0] + (item->labels[0][0] == '/'), path) == 0)
+            return true;
+    return false;
+}
+
+/* How a guard is read, if that may be less than its author meant. Otherwise NULL. */
+static const char *find_narrow_reading(struct arena *arena, const struct hcl_body *root, const struct rule *rule)
+{
+    if (has_inner_star(rule))
+        return "a * inside a path matches within one segment, like +. Add a rule for each depth";
+    const char *contents = arena_join(arena, rule->path, "*", NULL);
+    const char *slash = strrchr(rule->path, '/');
+    if (slash == NULL || slash[1] != '\0' || rule->only_lists || has_rule_for(root, contents))
+        return NULL;
+    return arena_printf(arena, "it is for that path itself. What is below it needs a rule for \"%s\"", contents);
+}
+
+static void check_rule(const struct hcl_body *root, const struct hcl_item *item, json_t *mounts, json_t *warnings)
 {
     struct arena arena;
     arena_init(&arena);
@@ -131,6 +162,9 @@ static void check_rule(const struct hcl_item *item, json_t *mounts, json_t *warn
     const char *why = find_mistake(&arena, rule);
     if (why != NULL)
         json_array_append_new(warnings, json_sprintf("The rule for \"%s\" has no effect: %s.", item->labels[0], why));
+    else if (rule.is_guard && (why = find_narrow_reading(&arena, root, &rule)) != NULL)
+        json_array_append_new(
+            warnings, json_sprintf("The rule for \"%s\" may cover less than you mean: %s.", item->labels[0], why));
     arena_close(&arena);
 }
 
@@ -152,8 +186,8 @@ json_t *policy_lint(const char *text, json_t *mounts)
         return warnings;
     const struct hcl_body *root = hcl_root(hcl);
     for (const struct hcl_item *item = root->items; item != NULL && item < root->items + root->n_items; item++)
-        if (strcmp(item->key, "path") == 0 && item->n_labels == 1)
-            check_rule(item, mounts, warnings);
+        if (is_rule(item))
+            check_rule(root, item, mounts, warnings);
     if (hcl_is_json(hcl))
         check_json_keys(text, warnings);
     hcl_free(hcl);

@@ -18,7 +18,7 @@ WRITES = [(DATA, "update"), (DATA, "patch"), (DATA, "delete")]
 FIRST_PATHS: dict[tuple[str, str], list[tuple[str, str]]] = {
     (DATA, "read"): [], (DATA, "update"): [], (METADATA, "read"): [], (USER, "read"): [], (USER, "delete"): [],
     (DATA, "delete"): [(DELETE, "update")],
-    (DELETE, "update"): WRITES,
+    (DELETE, "update"): WRITES, (METADATA, "update"): WRITES, (METADATA, "patch"): WRITES,
     (DESTROY, "update"): [*WRITES, (DELETE, "update")],
     (METADATA, "delete"): [*WRITES, (DELETE, "update"), (DESTROY, "update")],
     (USER, "update"): [(PASSWORD, "update"), (USER + "/policies", "update")],
@@ -96,17 +96,23 @@ class Token:
                    and not any(rule.grants(operation) and rule.is_inside(guard) and rule.rank() > guard.rank() for rule in self.matching(path))]
         return min((rule.level(operation) for rule in [*beating, *filter(None, [winner])]), default=FREE)
 
-    def is_carved_out(self, grant: Rule, operation: str, path: str, first_operation: str) -> bool:
-        """Sentence 1."""
-        if not grant.pattern.fits(path):
-            return False
-        if grant.level(first_operation) == HELD or any(
-                guard.pattern.fits(path) and guard is not grant and guard.level(first_operation) < FREE and
-                (guard.rank() > grant.rank() or guard.is_inside(grant)) for guard in self.guards):
-            return True
-        narrower = [rule for rule in self.matching(path) if rule.rank() > grant.rank() and rule.level(first_operation) == REFUSED]
-        return grant.level(first_operation) > REFUSED and all(
-            any(policy in rule.by_policy for rule in narrower) for policy, given in grant.by_policy.items() if operation in given)
+    def is_carved_out(self, grant: Rule, path: str, first_operation: str) -> bool:
+        """Sentence 1 for guards."""
+        return grant.pattern.fits(path) and (grant.level(first_operation) == HELD or any(
+            guard.pattern.fits(path) and guard is not grant and guard.level(first_operation) < FREE and
+            (guard.rank() > grant.rank() or guard.is_inside(grant)) for guard in self.guards))
+
+    def narrower(self, policy: str, grant: Rule, path: str, operation: str) -> list[Rule]:
+        """The rules of a policy that take the operation away from the grant."""
+        return [rule for rule in self.matching(path) if policy in rule.by_policy and rule.rank() > grant.rank() and rule.level(operation) == REFUSED]
+
+    def has_own_exception(self, policy: str, grant: Rule, spelled: int, first: str, name: str, operation: str) -> bool:
+        """Sentences 1 and 2 for narrower rules. `spelled` is how much of the name the grant has."""
+        path, job = first.format(name), {operation, "update"} if operation == "patch" else {operation}
+        if grant.pattern.fits(path) and grant.level(operation) > REFUSED:
+            return bool(self.narrower(policy, grant, path, operation))
+        return any(rule.spells(first, name) > spelled for wider in self.matching(path) if job & wider.by_policy.get(policy, set())
+                   for rule in self.narrower(policy, wider, path, operation))
 
     def level(self, route: str, name: str, operation: str) -> int:
         grant = self.winner(route.format(name))
@@ -117,7 +123,9 @@ class Token:
             path = first.format(name)
             is_named = any(guard.pattern.fits(path) and guard.level(first_operation) < FREE and  # sentence 2
                            guard.spells(first, name) > grant.spells(route, name) for guard in self.guards)
-            if is_named or self.is_carved_out(grant, operation, path, first_operation):
+            is_own = all(self.has_own_exception(policy, grant, grant.spells(route, name), first, name, first_operation)
+                         for policy, given in grant.by_policy.items() if operation in given)
+            if is_named or is_own or self.is_carved_out(grant, path, first_operation):
                 levels.append(self.level_on(path, first_operation))
         return min(levels)
 
@@ -143,7 +151,8 @@ class Exceptions(Property):
             return {"path": some_path(dice, is_kv), "in": dice.one("p0", *POLICIES), "capabilities": capabilities, "is_controlled": kind == "control"}
 
         is_kv, kinds = dice.chance(0.7), dice.one(["grant"], ["grant", "grant", "deny"], ["grant", "grant", "grant", "deny", "control"])
-        return {"rules": [rule(dice.choice(kinds)) for _ in range(dice.randint(2, 7))]}
+        layout = [route.format("*") for route in (DATA, METADATA, DESTROY)] if is_kv and dice.chance(0.25) else []
+        return {"rules": [*(rule("grant") | {"path": path} for path in layout), *(rule(dice.choice(kinds)) for _ in range(dice.randint(2, 7)))]}
 
     @classmethod
     def model(cls, rules: list[Body]) -> Grant:

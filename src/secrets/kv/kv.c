@@ -134,8 +134,11 @@ const struct route kv_v2_routes[] = {
     {"metadata/*path", OP_SCAN, kv_metadata_scan, ROUTE_BLOCKS, "List all keys in a directory and its subdirectories.",
      kv_list_fields, NULL},
     {"metadata/*path", OP_READ, kv_metadata_read, 0, "Read a key's metadata.", metadata_fields, NULL},
-    {"metadata/*path", OP_UPDATE, kv_metadata_write, 0, "Set a key's metadata.", metadata_fields, kv_key_exists},
-    {"metadata/*path", OP_PATCH, kv_metadata_patch, 0, "Change part of a key's metadata.", metadata_fields, NULL},
+    /* max_versions and delete_version_after remove versions. */
+    {"metadata/*path", OP_UPDATE, kv_metadata_write, 0, "Set a key's metadata.", metadata_fields, kv_key_exists,
+     .second_path_of = "data/*path"},
+    {"metadata/*path", OP_PATCH, kv_metadata_patch, 0, "Change part of a key's metadata.", metadata_fields,
+     .second_path_of = "data/*path"},
     {"metadata/*path", OP_DELETE, kv_metadata_delete, 0, "Delete a key and all its versions permanently.",
      metadata_fields, .second_path_of = "data/*path delete/*path destroy/*path"},
     {"detailed-metadata/", OP_LIST, kv_metadata_list_detailed, 0, "List the keys with their metadata.", kv_list_fields,

@@ -47,7 +47,7 @@ def control(path: str) -> str:
 
 
 def read_only(path: str) -> str:
-    return f'path "{path}" {{ capabilities = ["read", "list", "scan"] }}\n'
+    return f'path "{path}" {{ capabilities = ["read", "scan"] }}\n'
 
 
 def is_held(answer: Answer) -> bool:

@@ -47,6 +47,8 @@ def admin(server: Node, unique: str) -> Client:
 # ---- One answer everywhere ----
 
 WIDE = rule("secret/*")
+LAYOUT = "".join(rule(f"secret/{route}/*") for route in ("data", "metadata", "destroy", "delete"))
+READ_ONLY = rule("secret/data/prod/*", "read")
 REPEATED = '{"path": {"secret/data/prod/db": %s}, "path": {"secret/data/*": {"capabilities": ["read"]}}}'
 REFUSED = [
     ([WIDE + deny("secret/data/prod/*")], "delete secret/metadata/prod/db", "secret/data/prod/*"),
@@ -55,6 +57,15 @@ REFUSED = [
     ([WIDE + deny("secret/data/*")], "delete secret/metadata/prod/db", "secret/data/*"),
     ([rule("secret/metadata/*"), deny("secret/data/prod/*")], "delete secret/metadata/prod/db", "secret/data/prod/*"),
     ([WIDE + deny("secret/data/prod/*"), rule("secret/data/prod/db", "read")], "update secret/destroy/prod/db", "secret/data/prod/db"),
+    ([WIDE + deny("secret/data/prod/*")], "update secret/metadata/prod/db", "secret/data/prod/*"),
+    ([LAYOUT + READ_ONLY], "update secret/destroy/prod/db", "secret/data/prod/*"),
+    ([LAYOUT + READ_ONLY], "delete secret/metadata/prod/db", "secret/data/prod/*"),
+    ([rule("secret/data/*") + READ_ONLY + rule("secret/destroy/pr*")], "update secret/destroy/prod/db", "secret/data/prod/*"),
+    ([rule("identity/group") + rule("identity/group/name/*") + rule("identity/group/name/admins", "read")], "update identity/group",
+     "identity/group/name/admins"),
+    ([rule("auth/*") + rule("auth/userpass/users/admin", "read list")], "update auth/userpass/users/admin/password", "auth/userpass/users/admin"),
+    ([rule("sys/*") + deny("sys/mounts/keep")], "update sys/mounts/keep/tune", "sys/mounts/keep"),
+    ([rule("sys/*") + deny("sys/mounts/keep")], "update sys/remount", "sys/mounts/keep"),
     ([rule("auth/*") + deny("auth/userpass/users/Admin")], "update auth/userpass/users/admin/password", "auth/userpass/users/Admin"),
     ([rule("sys/*") + deny("sys/policies/acl/admin")], "delete sys/policy/admin", "sys/policies/acl/admin"),
     ([rule("identity/*") + deny("identity/group/name/Admins")], "update identity/group", "identity/group/name/Admins"),
@@ -77,6 +88,14 @@ ALLOWED = [
     ([rule("secret/metadata/*") + deny("secret/data/+/*")], "delete secret/metadata/prod/db"),
     ([rule("secret/metadata/prod/*") + deny("secret/data/prod/*")], "delete secret/metadata/prod/db"),
     ([WIDE, rule("secret/data/prod/*", "read")], "delete secret/metadata/prod/db"),
+    ([WIDE + deny("secret/data/prod/*")], "read secret/metadata/prod/db"),
+    ([LAYOUT + READ_ONLY], "update secret/destroy/test/db"),
+    ([LAYOUT + READ_ONLY + rule("secret/destroy/prod/*")], "update secret/destroy/prod/db"),
+    ([LAYOUT + READ_ONLY, rule("secret/destroy/*")], "update secret/destroy/prod/db"),
+    ([LAYOUT + rule("secret/data/+/+", "read")], "update secret/destroy/prod/db"),
+    ([rule("secret/destroy/*") + READ_ONLY, rule("secret/data/*")], "update secret/destroy/prod/db"),
+    ([rule("identity/*") + rule("identity/group", "read list")], "update identity/group/name/devs"),
+    ([rule("sys/*") + deny("sys/mounts/keep")], "update sys/mounts/secret/tune"),
     ([rule("identity/group/id/1234") + deny("identity/group/name/admins")], "read identity/group/id/1234"),
     ([rule("secret/data/prod/*") + deny("secret/*")], "read secret/data/prod/db"),
     ([WIDE + deny("secret/config")], "read secret/data/config"),
@@ -119,6 +138,28 @@ def test_the_explanation_says_how_the_rule_was_carried_over(admin: Client) -> No
     assert data["carried_over"] == {"beats": "secret/*", "read_as": "secret/data/prod/*", "first_path": "secret/data/prod/db", "first_operation": "update"}
     assert data["message"] == ('the rule for "secret/prod/*" denies all access; it is read as "secret/data/prod/*"; '
                                'this is a second path to "secret/data/prod/db"')
+
+
+@pytest.mark.parametrize("method, path", [
+    ("POST", "transit/keys/{}/config"), ("POST", "transit/keys/{}/trim"), ("DELETE", "transit/keys/{}/soft-delete"), ("POST", "transit/restore/{}"),
+    ("POST", "pki/issuer/{}/revoke"), ("POST", "sys/auth/{}/tune"), ("POST", "sys/mounts/auth/{}/tune"), ("DELETE", "sys/namespaces/{}/delete-sealed"),
+    ("POST", "identity/entity/id/{}/revoke"), ("PATCH", "secret/metadata/{}")])
+def test_a_denied_thing_is_not_changed_through_its_settings(admin: Client, method: str, path: str) -> None:
+    for kind in "transit", "pki":
+        admin.write(f"sys/mounts/{kind}", type=kind).ok()
+    things = "transit/keys", "pki/issuer", "sys/auth", "sys/namespaces", "identity/entity/id", "secret/data"
+    client = holder(admin, rule("*") + "".join(deny(f"{thing}/prod") for thing in things))
+    headers = {"Content-Type": "application/merge-patch+json"} if method == "PATCH" else None
+    assert [client.request(method, path.format(name), {}, headers=headers).status == 403 for name in ("prod", "test")] == [True, False]
+
+
+@pytest.mark.parametrize("path", ["sys/leases/renew", "sys/renew"])
+def test_a_denial_of_some_leases_leaves_the_renewal_of_others(server: Node, path: str) -> None:
+    client, denied, other = holder(server.root, deny("sys/leases/renew/db/creds/admin/*")), "db/creds/admin/1", "db/creds/web/1"
+    client.write(path, lease_id=other).refused(400)
+    client.write(path, lease_id=other, url_lease_id=denied).refused(400)
+    for body in {"lease_id": denied}, {"url_lease_id": denied}, {"lease_id": "", "url_lease_id": denied}:
+        client.write(path, **body).refused(403)
 
 
 def test_a_path_whose_endpoints_are_all_refused_has_the_capability_deny(admin: Client) -> None:

@@ -118,8 +118,10 @@ def test_a_write_that_loses_a_guard_has_a_warning_in_its_body(admin: Client, tex
     rule("transit/*") + controlled("transit/export/+/ca", "read"),
     rule("identity/*") + controlled("identity/group/*", ALL),
     rule("identity/group/name/*") + rule("identity/group/name/Admins", "deny"),
-    rule("sys/namespaces/*") + rule("sys/namespaces/prod/", "deny"),
-    rule("secret/*") + rule("secret/app", "deny") + rule("secret/data/*/prod", "deny"),
+    rule("secret/*") + rule("secret/metadata/prod/", "deny") + rule("secret/metadata/prod/*", "deny"),
+    rule("secret/*") + rule("secret/app", "deny") + rule("secret/data/+/prod", "deny"),
+    rule("secret/*") + rule("secret/data/+/prod/*", "read"),
+    rule("secret/data/*") + rule("secret/data/+/db/*", "deny") + rule("secret/data/+/db/public/*", "read"),
     rule("secret/data/*", "deny") + rule("secret/data/public/*", "read"),
     rule("secret/data/*") + rule("secret/data/Prod", "deny"),
     rule("sys/config/ui/headers/*", ALL) + rule("sys/config/ui/headers/X-Team", "deny"),
@@ -136,6 +138,10 @@ def test_a_clean_write_gets_204_and_no_warning(admin: Client, text: str) -> None
     (rule("secret/app", "read"), "has no effect"),
     (rule("sys/mounts/*") + rule("sys/auth/*", "deny"), 'second path to the denied "sys/auth/+/tune"'),
     (rule("secret/data/app/*", "read") + rule("secret/data/+/prod/*", "deny"), 'takes precedence over the denial of "secret/data/+/prod/*"'),
+    (rule("secret/*") + rule("secret/+/prod/*", "read list"), 'has no effect: "secret/*" takes precedence'),
+    (rule("secret/*") + rule("secret/data/*/prod", "deny"), "matches within one segment"),
+    (rule("secret/*") + rule("secret/data/*/{{identity.entity.id}}", "deny"), "has no effect"),
+    (rule("secret/*") + rule("secret/data/prod/", "deny"), 'needs a rule for "secret/data/prod/*"'),
     (REPEATED, "Only its last value grants"),
 ])
 def test_other_warnings_keep_the_204_unless_the_client_prefers_a_body(admin: Client, text: str, warning: str) -> None:

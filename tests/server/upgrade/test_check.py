@@ -42,6 +42,9 @@ RECORDS: list[tuple[str, dict[str, Any], str]] = [
     *((f"sys/policies/acl/exception-{number}", {"policy": text}, rules) for number, (text, rules) in enumerate([
         (rule("secret/*", "delete") + rule("secret/data/prod/*", "deny"), "policy-exceptions"),
         (rule("secret/*", "read", "update") + rule("secret/data/prod/*", "read"), "policy-exceptions"),
+        (rule("secret/data/*", "update") + rule("secret/destroy/*", "update") + rule("secret/data/prod/*", "read"), "policy-exceptions"),
+        (rule("secret/metadata/*", "update") + rule("secret/data/prod/*", "deny"), "policy-exceptions"),
+        (rule("identity/*", "read", "delete") + rule("identity/group", "read", "list"), ""),
         (rule("secret/*", "read") + rule("secret/prod", "deny"), "policy-exceptions"),
         (rule("secret/data/*", "read") + rule("secret/data/+/prod/*", "deny"), "policy-exceptions"),
         (rule("sys/mounts/*", "read") + rule("sys/mounts/keep/", "deny"), "policy-exceptions"),

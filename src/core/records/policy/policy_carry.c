@@ -3,7 +3,8 @@
  * policy_carry.c — carries exceptions over to a request that a grant allows as it is written.
  *
  * An exception that is carved out of a grant also holds on that grant's other paths to the same thing. A guard that
- * spells out a name also beats a separate grant on such a path, unless that grant spells out as much of the name.
+ * spells out a name also beats a separate grant on such a path, unless that grant spells out as much of the name. So
+ * does a narrower rule that is carved out of a grant, but only against the grants of its own policy.
  *
  * So the request's names are put into each first path of its route. If the rules restrict that path, and one of the two
  * sentences applies, the request gets the same restriction. A name that the request's path lacks could be any name.
@@ -11,6 +12,7 @@
 #include <string.h>
 
 #include "base/json.h"
+#include "base/str.h"
 #include "config/control_group.h"
 #include "core/engine/request.h"
 #include "core/engine/router.h"
@@ -119,8 +121,9 @@ struct comparison {
     const struct inquiry *second;
     struct inquiry first;
     const struct acl_rule *grant;
-    unsigned job;       /* any of these capabilities does the first path's job */
-    const char *policy; /* for is_own_exception() */
+    unsigned job;                    /* any of these capabilities does the first path's job */
+    const char *policy;              /* for is_own_exception() */
+    const struct acl_rule *narrower; /* for is_carved_out_of() */
 };
 
 static struct route_names names_of(const struct inquiry *inquiry)
@@ -137,7 +140,7 @@ static bool grant_names_one_thing(const struct comparison *comparison, const str
     return names->n > 0;
 }
 
-static bool spells_more(const struct comparison *comparison, const struct rule_pattern *guard)
+static bool spells_more(const struct comparison *comparison, const struct rule_pattern *exception)
 {
     const struct route_names names = names_of(&comparison->first), own_names = names_of(comparison->second);
     for (const struct route_name *name = names.items; name < names.items + names.n; name++) {
@@ -145,7 +148,7 @@ static bool spells_more(const struct comparison *comparison, const struct rule_p
         size_t by_grant = own != NULL ? spelled(&comparison->grant->pattern, comparison->second->place.path, own)
                           : grant_names_one_thing(comparison, &own_names) ? SIZE_MAX
                                                                           : 0;
-        if (spelled(guard, comparison->first.place.path, name) > by_grant)
+        if (spelled(exception, comparison->first.place.path, name) > by_grant)
             return true;
     }
     return false;
@@ -172,15 +175,44 @@ static bool guard_travels(const struct acl_rule *reading, void *arg)
     return is_carved_out || spells_more(comparison, &reading->pattern);
 }
 
-static bool is_own_exception(const struct acl_rule *rule, void *arg)
+/* What one policy has in the rule, or NULL. */
+static const struct grant *part_of(const struct acl_rule *rule, const char *policy)
+{
+    for (size_t i = 0; i < rule->n_grants; i++)
+        if (strcmp(rule->grants[i].policy, policy) == 0)
+            return &rule->grants[i];
+    return NULL;
+}
+
+static bool is_carved_out_of(const struct acl_rule *wider, void *arg)
 {
     const struct comparison *comparison = arg;
-    if (rule->is_usual || (rule->capabilities & comparison->job) || matcher_better(comparison->grant, rule) != rule)
+    const struct grant *own = part_of(wider, comparison->policy);
+    return own != NULL && (own->capabilities & comparison->job) && matcher_better(wider, comparison->narrower) != wider;
+}
+
+/* A rule that lets its holder list a folder, such as identity/group, is not about what is in the folder. */
+static bool is_for_listing(const struct comparison *comparison, const struct acl_rule *rule)
+{
+    const char *path = comparison->second->place.path;
+    return rule->pattern.kind == RULE_EXACT && (rule->capabilities & CAP_LIST) && names_of(&comparison->first).n == 0 &&
+           str_starts_with(path, rule->pattern.text) && path[rule->pattern.len] == '/';
+}
+
+/* It is carved out of the request's grant. Or out of another grant of its policy, and then it must spell out more. */
+static bool is_own_exception(const struct acl_rule *rule, void *arg)
+{
+    struct comparison *comparison = arg;
+    const struct inquiry *first = &comparison->first;
+    const struct acl_rule *grant = comparison->grant;
+    if (rule->is_usual || (rule->capabilities & comparison->job) || part_of(rule, comparison->policy) == NULL ||
+        is_for_listing(comparison, rule))
         return false;
-    for (size_t i = 0; i < rule->n_grants; i++)
-        if (strcmp(rule->grants[i].policy, comparison->policy) == 0)
-            return true;
-    return false;
+    if ((grant->capabilities & comparison->job) && grant_reaches_first_path(comparison))
+        return matcher_better(grant, rule) == rule;
+    comparison->narrower = rule;
+    return spells_more(comparison, &rule->pattern) &&
+           matcher_any(&first->acl->matcher, first->place.path, first->as_list, is_carved_out_of, comparison);
 }
 
 /* A narrower rule that is no guard counts only if each policy that grants the request has one. */
@@ -188,8 +220,6 @@ static bool narrower_rule_travels(struct comparison comparison)
 {
     const struct inquiry *first = &comparison.first;
     const struct acl_rule *grant = comparison.grant;
-    if (!(grant->capabilities & comparison.job) || !grant_reaches_first_path(&comparison))
-        return false;
     for (size_t i = 0; i < grant->n_grants; i++) {
         comparison.policy = grant->grants[i].policy;
         if ((grant->grants[i].capabilities & comparison.second->capability) &&
@@ -271,11 +301,22 @@ static bool has_all_names(const struct route *route, const char *below, const st
     return true;
 }
 
+/* Clients send a lease's ID in the body, where it means the same as in the path. */
+static struct route_names names_with_lease(const struct inquiry *inquiry)
+{
+    static const char capture[] = "lease_id";
+    struct route_names names = names_of(inquiry);
+    const char *id = json_str(inquiry->body, capture, "");
+    if (names.n == 0 && id[0] != '\0')
+        names.items[names.n++] = (struct route_name){capture, id, strlen(capture), strlen(id)};
+    return names;
+}
+
 static void apply_first_path(const struct inquiry *inquiry, const struct route *route, const struct acl_rule *grant,
                              struct acl_verdict *verdict)
 {
     struct arena *arena = inquiry->arena;
-    const struct route_names names = names_of(inquiry);
+    const struct route_names names = names_with_lease(inquiry);
     const char *below = route_path_with(arena, route, &names);
     bool creates = inquiry->capability == CAP_CREATE && route->exists != NULL;
     const struct comparison comparison = {

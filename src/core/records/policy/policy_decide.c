@@ -22,12 +22,6 @@ static const char *granter(const struct acl_rule *rule, unsigned capability)
     return NULL;
 }
 
-/* An exact rule is no wider grant, so only a guard can restrict it. */
-static bool may_have_exceptions(const struct acl *acl, const struct acl_rule *grant)
-{
-    return grant->pattern.kind != RULE_EXACT || acl->guards.n > 0 || acl->n_closures > 0;
-}
-
 static int locate(struct inquiry *inquiry, bool is_routed)
 {
     struct request *req = inquiry->req;
@@ -57,8 +51,6 @@ static struct acl_verdict rule_on(struct inquiry inquiry, bool is_routed)
         return verdict;
     if (grant->limits.controlled & inquiry.capability)
         verdict.factors = grant->limits.factors;
-    if (!may_have_exceptions(acl, grant))
-        return verdict;
     if (locate(&inquiry, is_routed) != OK) /* the mounts cannot be read, so the exceptions are not known */
         return (struct acl_verdict){.reason = ACL_NO_RULE};
     apply_exceptions(inquiry, &verdict);
@@ -260,8 +252,13 @@ static struct acl_verdict decide_by_rules(struct request *req, const struct acl 
         return (struct acl_verdict){.allowed = true, .sudo = true, .granted_by = "root"};
     if (operation == OP_HELP)
         return (struct acl_verdict){.allowed = true};
-    const struct inquiry inquiry = {
-        req, acl, {.path = request->path}, NULL, capability_for(operation), operation_lists(operation)};
+    const struct inquiry inquiry = {req,
+                                    acl,
+                                    {.path = request->path},
+                                    NULL,
+                                    capability_for(operation),
+                                    operation_lists(operation),
+                                    .body = request->body};
     struct acl_verdict verdict = rule_on(inquiry, request->is_routed);
     if (verdict.closure != NULL)
         verdict.granted_by = verdict.closure->policy;

@@ -232,6 +232,7 @@ struct inquiry {
     unsigned capability;
     bool as_list;
     struct arena *arena; /* set by apply_exceptions() */
+    const json_t *body;  /* or NULL */
 };
 
 /* verdict->rule grants the capability. Restricts the verdict by the exceptions that hold against that rule. */

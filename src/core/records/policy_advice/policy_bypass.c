@@ -100,6 +100,31 @@ static void check_rivals(struct linter *linter, const struct acl_rule *rule)
     }
 }
 
+/* Whether the rule may be an exception to a guard, which it can be without winning as written. */
+static bool is_inside_a_guard(struct linter *linter, const struct acl_rule *rule)
+{
+    const struct guards *guards = &linter->acl->guards;
+    for (size_t i = 0; i < guards->n; i++)
+        if (!linter_may_spend(linter, rule->pattern.len) ||
+            (pattern_contains(&guards->readings[i].pattern, &rule->pattern) &&
+             matcher_better(&guards->readings[i], rule) == rule))
+            return true;
+    return false;
+}
+
+/* Only a rule with '+' can lose against one that it lies wholly inside. */
+static void check_outranked(struct linter *linter, const struct acl_rule *rule)
+{
+    if (rule->pattern.kind != RULE_SEGMENTS || rule_is_guard(rule))
+        return;
+    const char *path = sample_of_rule(&linter->arena, &rule->pattern);
+    const struct acl_rule *winner = linter_winner(linter, path, false);
+    if (winner != NULL && winner->capabilities != rule->capabilities &&
+        pattern_contains(&winner->pattern, &rule->pattern) && !is_inside_a_guard(linter, rule))
+        linter_warn(linter, "The rule for \"%s\" has no effect: \"%s\" takes precedence. Spell out its first +.", path,
+                    sample_of_rule(&linter->arena, &winner->pattern));
+}
+
 /* ---- All rules ---- */
 
 static void check_controlled(struct linter *linter, const struct acl_rule *rule)
@@ -151,6 +176,7 @@ void policy_find_bypasses(const struct bypass_search *search, json_t *of_control
     linter.closes_second_path = arena_alloc(&arena, (acl->n_rules + 1) * sizeof(bool));
     check_each(&linter, check_controlled, of_control_groups);
     check_each(&linter, check_denial, of_denials);
+    check_each(&linter, check_outranked, of_denials);
     if (linter.work > WORK_MAX)
         json_array_append_new(of_denials, json_string("The policy is too large to check all of its rules."));
     acl_unref(acl);

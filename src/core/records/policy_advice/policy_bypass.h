@@ -16,7 +16,7 @@ struct bypass_search {
     int64_t now_ns;
 };
 
-/* Appends warnings to two arrays: the ways around control groups, and those around denials. */
+/* Appends warnings to two arrays: the ways around control groups, and those around other exceptions. */
 void policy_find_bypasses(const struct bypass_search *search, json_t *of_control_groups, json_t *of_denials);
 
 #endif
