@@ -13,7 +13,8 @@
 /* Takes the type as clients see it. NULL for a plugin. */
 static const struct route *routes_of_type(const char *type, const char *mount)
 {
-    enum engine_kind kind = str_starts_with(mount, "auth/") ? ENGINE_AUTH : ENGINE_SECRET;
+    enum engine_kind kind =
+        str_starts_with(mount, "auth/") || strstr(mount, "/auth/") != NULL ? ENGINE_AUTH : ENGINE_SECRET;
     type += str_starts_with(type, "ns_") ? strlen("ns_") : 0;
     for (const struct engine *const *engine = builtin_engines; *engine != NULL; engine++)
         if (strcmp((*engine)->type, type) == 0 && ((*engine)->kind == kind || (*engine)->kind == ENGINE_SYSTEM))

@@ -33,7 +33,7 @@ class Rule:
     path: str
     by_policy: dict[str, set[str]]
     is_controlled: bool
-    is_as_written: bool = True
+    written: "Rule | None" = None
 
     def __post_init__(self) -> None:
         self.pattern = Pattern(self.path)
@@ -75,13 +75,28 @@ def as_meant(rule: Rule) -> Rule:
         path = path.lower().rstrip("/")
     elif re.match("s/[ab]", path):
         path = "s/data/" + path.removeprefix("s/")
-    return rule if path == rule.path else dataclasses.replace(rule, path=path, is_as_written=False)
+    return rule if path == rule.path else dataclasses.replace(rule, path=path, written=rule)
+
+
+def on_routes(guard: Rule) -> list[Rule]:
+    """On kv 2, a `+` before a name also stands for each route's own segment."""
+    if not re.match(r"s/\+/.*[ab]", guard.path):
+        return []
+    return [dataclasses.replace(guard, path=route.format(guard.path.removeprefix("s/+/")), written=guard.written or guard)
+            for route in (DATA, DELETE, DESTROY, METADATA)]
+
+
+def may_beat(guard: Rule, grant: Rule) -> bool:
+    """A grant that wins inside the guard as it is written stays an exception to it."""
+    written = guard.written or guard
+    return not (grant.is_inside(written) and grant.rank() >= written.rank()) and (guard.is_inside(grant) or guard.rank() > grant.rank())
 
 
 class Token:
     def __init__(self, rules: list[Body]) -> None:
         self.rules = merged(rules)
         self.guards = [as_meant(rule) for rule in self.rules if rule.is_guard]
+        self.guards += [narrowed for guard in self.guards for narrowed in on_routes(guard)]
 
     def matching(self, path: str) -> list[Rule]:
         return [rule for rule in self.rules if rule.pattern.fits(path)]
@@ -92,15 +107,15 @@ class Token:
     def level_on(self, path: str, operation: str) -> int:
         """Sentence 3. A narrower grant inside the guard is still an exception to it."""
         winner = self.winner(path)
-        beating = [guard for guard in self.guards if guard.pattern.fits(path) and (not winner or guard.is_inside(winner) or guard.rank() > winner.rank())
+        beating = [guard for guard in self.guards if guard.pattern.fits(path) and (not winner or may_beat(guard, winner))
                    and not any(rule.grants(operation) and rule.is_inside(guard) and rule.rank() > guard.rank() for rule in self.matching(path))]
         return min((rule.level(operation) for rule in [*beating, *filter(None, [winner])]), default=FREE)
 
     def is_carved_out(self, grant: Rule, path: str, first_operation: str) -> bool:
         """Sentence 1 for guards."""
         return grant.pattern.fits(path) and (grant.level(first_operation) == HELD or any(
-            guard.pattern.fits(path) and guard is not grant and guard.level(first_operation) < FREE and
-            (guard.rank() > grant.rank() or guard.is_inside(grant)) for guard in self.guards))
+            guard.pattern.fits(path) and (guard.written or guard) is not grant and guard.level(first_operation) < FREE and
+            (guard.rank() > grant.rank() or may_beat(guard, grant)) for guard in self.guards))
 
     def narrower(self, policy: str, grant: Rule, path: str, operation: str) -> list[Rule]:
         """The rules of a policy that take the operation away from the grant."""

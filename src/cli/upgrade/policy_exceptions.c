@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* This program's own matcher decides, with the mounts of the policy's namespace. */
+/* This program's own matcher decides, with the mounts of the policy's namespace and of those below it. */
 #include "cli/upgrade/policy_exceptions.h"
 
 #include <string.h>
 
+#include "base/arena.h"
 #include "cli/cli.h"
 #include "config/hcl_compat.h"
 
@@ -20,11 +21,27 @@ static void add_mounts(json_t *types, const json_t *table, const char *prefix)
     }
 }
 
+/* Adds the mounts of a namespace, and of those in it that the policy names. */
+static void add_namespace(json_t *types, const struct upgrade_record *policy, const char *below)
+{
+    const json_t *children = json_list_at(upgrade_related_below(policy, below, "namespaces/"), "keys"), *child;
+    struct arena arena;
+    size_t i;
+    arena_init(&arena);
+    add_mounts(types, upgrade_related_below(policy, below, "mounts"), below);
+    add_mounts(types, upgrade_related_below(policy, below, "auth"), arena_join(&arena, below, "auth/", NULL));
+    json_array_foreach(children, i, child) {
+        const char *path = json_is_string(child) ? arena_join(&arena, below, json_string_value(child), NULL) : below;
+        if (strlen(path) > strlen(below) && strstr(json_str(policy->data, "policy", ""), path) != NULL)
+            add_namespace(types, policy, path);
+    }
+    arena_close(&arena);
+}
+
 static json_t *carried_rules(const struct upgrade_record *policy, bool is_beside_wide)
 {
     json_t *types = json_object();
-    add_mounts(types, upgrade_related(policy, "mounts"), "");
-    add_mounts(types, upgrade_related(policy, "auth"), "auth/");
+    add_namespace(types, policy, "");
     json_t *rules = cli_hooks->carried_rules(json_str(policy->data, "policy", ""), types, is_beside_wide);
     json_decref(types);
     return rules;

@@ -25,6 +25,8 @@ struct upgrade_record {
  * listed. NULL if it is missing, or unreadable, which the report then says.
  */
 const json_t *upgrade_related(const struct upgrade_record *record, const char *path);
+/* The same in a namespace below the record's: "team/". */
+const json_t *upgrade_related_below(const struct upgrade_record *record, const char *below, const char *path);
 
 typedef bool upgrade_detector(const struct upgrade_record *record);
 

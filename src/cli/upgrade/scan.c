@@ -59,15 +59,22 @@ static json_t *fetch_required(struct upgrade_scan *scan, const char *namespace, 
     return fetch(scan, namespace, path, &(struct upgrade_rule){0});
 }
 
-const json_t *upgrade_related(const struct upgrade_record *record, const char *path)
+const json_t *upgrade_related_below(const struct upgrade_record *record, const char *below, const char *path)
 {
     struct upgrade_mount *mount = record->mount;
-    if (json_object_get(mount->related, path) == NULL) {
-        json_t *data =
-            fetch_required(mount->scan, record->namespace, cli_printf(mount->scan->cli, "%s%s", mount->path, path));
-        json_object_set(mount->related, path, data != NULL ? data : json_null());
+    struct cli *cli = mount->scan->cli;
+    const char *key = cli_printf(cli, "%s %s", below, path);
+    if (json_object_get(mount->related, key) == NULL) {
+        json_t *data = fetch_required(mount->scan, cli_printf(cli, "%s%s", record->namespace, below),
+                                      cli_printf(cli, "%s%s", mount->path, path));
+        json_object_set(mount->related, key, data != NULL ? data : json_null());
     }
-    return json_map_at(mount->related, path);
+    return json_map_at(mount->related, key);
+}
+
+const json_t *upgrade_related(const struct upgrade_record *record, const char *path)
+{
+    return upgrade_related_below(record, "", path);
 }
 
 /* ---- The records of a mount ---- */

@@ -29,11 +29,13 @@ static bool share_handler(const struct route *a, const struct route *b)
     return !(operation_lists(a->operation) || operation_lists(b->operation)) || has_capture(a) == has_capture(b);
 }
 
-/* One write can stand in for another, but a read or a list only for its like. */
+/* One write can stand in for another, but a read or a list only for its like. The word GET marks a POST that reads. */
 static bool is_declared_for(const struct route *second, const struct route *route)
 {
-    bool both_write = operation_writes(second->operation) && operation_writes(route->operation);
-    return (both_write || second->operation == route->operation) && has_word(second->second_path_of, route->path);
+    if (!has_word(second->second_path_of, route->path))
+        return false;
+    enum operation job = has_word(second->second_path_of, "GET") ? OP_READ : second->operation;
+    return job == route->operation || (operation_writes(job) && operation_writes(route->operation));
 }
 
 /* Adds `twin` and the rows that share its handler to the n rows that are found so far. Returns their new number. */

@@ -71,6 +71,7 @@ class Site(Furnished):
         for path, body in more.items():
             self.root.write(path, **body).ok()
         self.bodies |= more
+        self.ids |= {kind: self.root.read(f"identity/{kind}/name/a").ok(200).data["id"] for kind in ("entity", "group")}  # the same thing by ID
         office = Office(self.root)
         self.rita = office.person("rita", WIDE, token_policies="rita,apart", token_no_default_policy=True).client
         office.person("ann", groups="security")

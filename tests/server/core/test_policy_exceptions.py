@@ -59,6 +59,9 @@ REFUSED = [
     ([WIDE + deny("secret/data/prod/*"), rule("secret/data/prod/db", "read")], "update secret/destroy/prod/db", "secret/data/prod/db"),
     ([WIDE + deny("secret/data/prod/*")], "update secret/metadata/prod/db", "secret/data/prod/*"),
     ([LAYOUT + READ_ONLY], "update secret/destroy/prod/db", "secret/data/prod/*"),
+    ([LAYOUT, deny("secret/+/prod/*")], "read secret/data/prod/db", "secret/+/prod/*"),
+    ([LAYOUT + deny("secret/*/prod/*")], "list secret/metadata/prod/", "secret/*/prod/*"),
+    ([rule("identity/*") + deny("identity/entity/name/ann")], "update identity/entity/merge", "identity/entity/name/ann"),
     ([LAYOUT + READ_ONLY], "delete secret/metadata/prod/db", "secret/data/prod/*"),
     ([rule("secret/data/*") + READ_ONLY + rule("secret/destroy/pr*")], "update secret/destroy/prod/db", "secret/data/prod/*"),
     ([rule("identity/group") + rule("identity/group/name/*") + rule("identity/group/name/admins", "read")], "update identity/group",
@@ -90,6 +93,9 @@ ALLOWED = [
     ([WIDE, rule("secret/data/prod/*", "read")], "delete secret/metadata/prod/db"),
     ([WIDE + deny("secret/data/prod/*")], "read secret/metadata/prod/db"),
     ([LAYOUT + READ_ONLY], "update secret/destroy/test/db"),
+    ([LAYOUT + deny("secret/+/prod/*") + rule("secret/data/prod/*", "read")], "read secret/data/prod/db"),
+    ([LAYOUT + deny("secret/+/+/*")], "read secret/data/prod/db"),
+    ([rule("secret/data/prod/*") + deny("secret/+/+/db")], "read secret/data/prod/db"),
     ([LAYOUT + READ_ONLY + rule("secret/destroy/prod/*")], "update secret/destroy/prod/db"),
     ([LAYOUT + READ_ONLY, rule("secret/destroy/*")], "update secret/destroy/prod/db"),
     ([LAYOUT + rule("secret/data/+/+", "read")], "update secret/destroy/prod/db"),
@@ -160,6 +166,44 @@ def test_a_denial_of_some_leases_leaves_the_renewal_of_others(server: Node, path
     client.write(path, lease_id=other, url_lease_id=denied).refused(400)
     for body in {"lease_id": denied}, {"url_lease_id": denied}, {"lease_id": "", "url_lease_id": denied}:
         client.write(path, **body).refused(403)
+
+
+@pytest.mark.parametrize("kind", ["group", "entity"])
+@pytest.mark.parametrize("by", ["name", "id"])
+def test_a_denied_group_or_entity_is_closed_by_id_name_and_body_and_others_stay_open(admin: Client, kind: str, by: str) -> None:
+    base = f"identity/{kind}"
+    ids = {name: admin.write(base, name=name).ok(200).data["id"] for name in ("Admins", "Devs")}
+    client = holder(admin, rule("identity/*") + deny(f"{base}/name/admins" if by == "name" else f"{base}/id/{ids['Admins']}"))
+    for name, id in ids.items():
+        sent = [client.read(f"{base}/id/{id}"), client.read(f"{base}/name/{name}"), client.write(f"{base}/id/{id}", name=name),
+                client.write(f"{base}/name/{name}"), client.write(base, id=id), client.write(base, name=name.upper()),
+                client.write(f"identity/lookup/{kind}", name=name), client.write(f"identity/lookup/{kind}", id=id)]
+        assert {answer.status for answer in sent} <= ({403} if name == "Admins" else {200, 204}), sent
+        assert set(answers(admin, client, f"read {base}/id/{id}").values()) == {name == "Devs"}
+    client.write(base, id=ids["Admins"], name="devs").refused(403)
+    client.write(base, id=ids["Devs"], name="admins").refused(403)
+    client.write(f"identity/lookup/{kind}", name="devs", alias_id="any").refused(400)
+    client.delete(f"{base}/id/{client.write(base, name='made').ok(200).data['id']}").ok(204)
+
+
+@pytest.mark.parametrize("name", ["prod1", "PROD1", "prod/", "prod//a", "prod/../a", "prod*", 7])
+def test_no_group_gets_a_denied_name_through_the_body(admin: Client, name: object) -> None:
+    devs = admin.write("identity/group", name="devs").ok(200).data["id"]
+    client = holder(admin, rule("identity/*") + deny("identity/group/name/prod*") + deny("identity/group/name/7"))
+    client.write("identity/group", name=name).refused(403)
+    client.write(f"identity/group/id/{devs}", name=name).refused(403)
+
+
+@pytest.mark.parametrize("prefix", ["", "below/"])
+@pytest.mark.parametrize("guarded", ["secret/data/prod/*", "secret/prod/*"])
+def test_a_diff_shows_the_second_paths_that_an_exception_opens_or_closes(admin: Client, guarded: str, prefix: str) -> None:
+    admin.write("sys/namespaces/below").ok(200)
+    admin.within(f"{admin.namespace}/below").write("sys/mounts/secret", type="kv-v2").ok()
+    for before, after, change in (deny(prefix + guarded), "# none", "gained"), ("# none", deny(prefix + guarded), "lost"):
+        holder(admin, rule(prefix + "secret/destroy/*", "update"), before)
+        admin.write("identity/entity/name/ann", policies="p0,p1").ok()
+        changes = admin.write("sys/policies/diff", name="p1", policy=after).ok(200).data["changes"]
+        assert [(one["path"], one[change]) for one in changes] == [(prefix + "secret/destroy/prod/*", ["update"])]
 
 
 def test_a_path_whose_endpoints_are_all_refused_has_the_capability_deny(admin: Client) -> None:

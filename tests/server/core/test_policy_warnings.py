@@ -121,6 +121,7 @@ def test_a_write_that_loses_a_guard_has_a_warning_in_its_body(admin: Client, tex
     rule("secret/*") + rule("secret/metadata/prod/", "deny") + rule("secret/metadata/prod/*", "deny"),
     rule("secret/*") + rule("secret/app", "deny") + rule("secret/data/+/prod", "deny"),
     rule("secret/*") + rule("secret/data/+/prod/*", "read"),
+    rule("secret/data/*") + rule("secret/destroy/*") + rule("secret/+/prod/*", "deny"),
     rule("secret/data/*") + rule("secret/data/+/db/*", "deny") + rule("secret/data/+/db/public/*", "read"),
     rule("secret/data/*", "deny") + rule("secret/data/public/*", "read"),
     rule("secret/data/*") + rule("secret/data/Prod", "deny"),

@@ -50,6 +50,8 @@ RECORDS: list[tuple[str, dict[str, Any], str]] = [
         (rule("sys/mounts/*", "read") + rule("sys/mounts/keep/", "deny"), "policy-exceptions"),
         (rule("auth/people/*", "read") + rule("auth/people/users/Admin", "deny"), "policy-exceptions"),
         (rule("secret/data/prod/*", "deny"), "policy-guards"),
+        (rule("secret/+/team/restricted/*", "deny"), "policy-guards"),
+        (rule("secret/data/*", "read") + rule("secret/+/prod/*", "deny"), "policy-exceptions"),
         (rule("aws/creds/admin", "deny"), "policy-guards"),
         ('{"path": {"kv/a": {"capabilities": ["deny"]}}, "path": {"kv/*": {"capabilities": ["read"]}}}', "policy-repeated-keys"),
         ('{"path": {"kv/a": {"capabilities": ["list"]}}, "path": {"kv/*": {"capabilities": ["read"]}}}', ""),
@@ -138,6 +140,16 @@ def test_an_older_server_is_refused_with_the_ways_to_upgrade(nodes: Any, release
 
 
 # ---- How it reads and reports ----
+
+def test_a_policy_is_checked_against_the_mounts_of_the_namespaces_that_it_names(old: Node) -> None:
+    old.root.write("sys/namespaces/a").ok()
+    old.root.within("a").write("sys/namespaces/b").ok()
+    old.root.within("a/b").write("sys/mounts/secret", type="kv-v2").ok()
+    old.root.within("a/b").write("sys/auth/people", type="userpass").ok()
+    for name, path in {"kv": "a/b/secret/data/prod/*", "user": "a/b/auth/people/users/admin", "unmounted": "a/secret/data/prod/*"}.items():
+        old.root.write(f"sys/policies/acl/{name}", policy=rule("a/*", "update") + rule(path, "deny")).ok()
+    assert named_by(check(old)[1], "policy-exceptions") == {"sys/policies/acl/kv", "sys/policies/acl/user"}
+
 
 @pytest.mark.sanitized
 def test_affected_records_are_named_with_advice_and_other_changes_only_with_all(old: Node) -> None:

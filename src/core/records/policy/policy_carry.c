@@ -7,7 +7,7 @@
  * does a narrower rule that is carved out of a grant, but only against the grants of its own policy.
  *
  * So the request's names are put into each first path of its route. If the rules restrict that path, and one of the two
- * sentences applies, the request gets the same restriction. A name that the request's path lacks could be any name.
+ * sentences applies, the request gets the same restriction. A name that the request lacks could be any name.
  */
 #include <string.h>
 
@@ -175,19 +175,10 @@ static bool guard_travels(const struct acl_rule *reading, void *arg)
     return is_carved_out || spells_more(comparison, &reading->pattern);
 }
 
-/* What one policy has in the rule, or NULL. */
-static const struct grant *part_of(const struct acl_rule *rule, const char *policy)
-{
-    for (size_t i = 0; i < rule->n_grants; i++)
-        if (strcmp(rule->grants[i].policy, policy) == 0)
-            return &rule->grants[i];
-    return NULL;
-}
-
 static bool is_carved_out_of(const struct acl_rule *wider, void *arg)
 {
     const struct comparison *comparison = arg;
-    const struct grant *own = part_of(wider, comparison->policy);
+    const struct grant *own = rule_grant_of(wider, comparison->policy);
     return own != NULL && (own->capabilities & comparison->job) && matcher_better(wider, comparison->narrower) != wider;
 }
 
@@ -205,7 +196,7 @@ static bool is_own_exception(const struct acl_rule *rule, void *arg)
     struct comparison *comparison = arg;
     const struct inquiry *first = &comparison->first;
     const struct acl_rule *grant = comparison->grant;
-    if (rule->is_usual || (rule->capabilities & comparison->job) || part_of(rule, comparison->policy) == NULL ||
+    if (rule->is_usual || (rule->capabilities & comparison->job) || rule_grant_of(rule, comparison->policy) == NULL ||
         is_for_listing(comparison, rule))
         return false;
     if ((grant->capabilities & comparison->job) && grant_reaches_first_path(comparison))
@@ -301,22 +292,22 @@ static bool has_all_names(const struct route *route, const char *below, const st
     return true;
 }
 
-/* Clients send a lease's ID in the body, where it means the same as in the path. */
-static struct route_names names_with_lease(const struct inquiry *inquiry)
+/* A name from elsewhere counts only if a path could have it too. */
+static struct route_names names_for(const struct inquiry *inquiry, const struct route *route)
 {
-    static const char capture[] = "lease_id";
-    struct route_names names = names_of(inquiry);
-    const char *id = json_str(inquiry->body, capture, "");
-    if (names.n == 0 && id[0] != '\0')
-        names.items[names.n++] = (struct route_name){capture, id, strlen(capture), strlen(id)};
-    return names;
+    struct route_names own = names_of(inquiry), all = own;
+    inquiry_add_names(inquiry, &all);
+    if (all.n == own.n)
+        return own;
+    const char *below = route_path_with(inquiry->arena, route, &all);
+    return sample_has_route(inquiry->arena, below, inquiry->place.routes, route) ? all : own;
 }
 
 static void apply_first_path(const struct inquiry *inquiry, const struct route *route, const struct acl_rule *grant,
                              struct acl_verdict *verdict)
 {
     struct arena *arena = inquiry->arena;
-    const struct route_names names = names_with_lease(inquiry);
+    const struct route_names names = names_for(inquiry, route);
     const char *below = route_path_with(arena, route, &names);
     bool creates = inquiry->capability == CAP_CREATE && route->exists != NULL;
     const struct comparison comparison = {

@@ -98,6 +98,38 @@ struct search {
     void *arg;
 };
 
+static const struct route *implied_route(const struct acl_place *place)
+{
+    for (const struct route *route = place->routes; route != NULL && route->path != NULL; route++)
+        if (route->flags & ROUTE_IMPLIED)
+            return route;
+    return NULL;
+}
+
+/* The part of a pattern behind as many segments as the mount has, or NULL if it has no more. */
+static const char *behind_mount(const struct acl_place *place, const char *text)
+{
+    for (size_t i = 0; text != NULL && i < place->mount_len; i++)
+        if (place->path[i] == '/' && (text = strchr(text, '/')) != NULL)
+            text++;
+    return text != NULL && *text != '\0' ? text : NULL;
+}
+
+/* Where a mount has an implied segment, a '+' in its place and before a name is also read as the path's own segment. */
+static bool try_on_route(const struct acl_rule *reading, const struct search *search)
+{
+    const struct acl_place *place = search->place;
+    const char *text = reading->pattern.text, *own = place->path + place->mount_len;
+    const char *below = reading->pattern.kind == RULE_SEGMENTS ? behind_mount(place, text) : NULL;
+    if (below == NULL || strncmp(below, "+/", 2) != 0 || below[strspn(below, "+/")] == '\0' ||
+        implied_route(place) == NULL)
+        return false;
+    struct acl_rule *narrowed = arena_dup(search->arena, reading, sizeof *reading);
+    set_text(&narrowed->pattern, arena_printf(search->arena, "%.*s%.*s%s", (int)(below - text), text,
+                                              (int)strcspn(own, "/"), own, below + 1));
+    return search->test(narrowed, search->arg);
+}
+
 /* With its slash, a rule is for the listing of that directory, if there is such a thing. */
 static bool may_lose_slash(const struct search *search)
 {
@@ -117,7 +149,7 @@ static bool try_reading(const struct acl_rule *reading, void *arg)
                           (reading->capabilities & reading->limits.controlled & (CAP_LIST | CAP_SCAN));
     if (search->as_list && !is_about_lists && !pattern_matches(&reading->pattern, search->place->path, false))
         return false;
-    return search->test(reading, search->arg);
+    return search->test(reading, search->arg) || try_on_route(reading, search);
 }
 
 /* Only the names below the mount are folded. */
@@ -134,23 +166,6 @@ static bool try_folded(const struct acl_rule *reading, void *arg)
     if (strchr(written, '*') == NULL)
         folded->pattern.text = router_fold_path(search->arena, written, policy_count_segments(mount));
     return strcmp(folded->pattern.text, written) != 0 && try_reading(folded, arg);
-}
-
-static const struct route *implied_route(const struct acl_place *place)
-{
-    for (const struct route *route = place->routes; route != NULL && route->path != NULL; route++)
-        if (route->flags & ROUTE_IMPLIED)
-            return route;
-    return NULL;
-}
-
-/* The part of a pattern behind as many segments as the mount has, or NULL if it has no more. */
-static const char *behind_mount(const struct acl_place *place, const char *text)
-{
-    for (size_t i = 0; text != NULL && i < place->mount_len; i++)
-        if (place->path[i] == '/' && (text = strchr(text, '/')) != NULL)
-            text++;
-    return text != NULL && *text != '\0' ? text : NULL;
 }
 
 static bool fits_a_route(struct arena *arena, const struct route *routes, const char *below)
@@ -218,6 +233,8 @@ bool guard_beats(const struct acl_rule *reading, const struct acl_rule *winner)
     bool has_competed = reading->pattern.text == written->text && !reading->is_shadowed;
     if (!reading->is_shadowed && written->is_prefix == winner->pattern.is_prefix &&
         strcmp(written->text, winner->pattern.text) == 0)
+        return false;
+    if (pattern_contains(written, &winner->pattern) && matcher_better(reading->written, winner) == winner)
         return false;
     return pattern_contains(&winner->pattern, &reading->pattern) ||
            (!has_competed && matcher_better(winner, reading) == reading);

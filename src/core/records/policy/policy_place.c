@@ -8,7 +8,7 @@
 #include "core/engine/router.h"
 #include "core/records/mount/mount.h"
 #include "core/records/namespace/namespace.h"
-#include "core/records/policy/policy_private.h"
+#include "core/records/policy/policy_sample.h"
 
 static bool is_in_own_mount(const struct request *req, const char *path)
 {
@@ -69,6 +69,24 @@ int acl_place_find(struct request *req, const char *path, struct acl_place *ret_
     rc = find_in_namespace(req, path, ret_place);
     namespace_visit(req, was);
     return rc;
+}
+
+const struct acl_place *acl_mounts(struct request *req, struct arena *arena, const struct acl *acl, size_t *ret_n)
+{
+    size_t n = mount_table_count(req->mounts);
+    struct acl_place *mounts = arena_alloc(arena, (n + acl->n_rules + 1) * sizeof *mounts);
+    for (size_t i = 0; i < n; i++) {
+        const struct mount *mount = mount_table_at(req->mounts, i);
+        mounts[i] = acl_place_in(req, mount, arena_join(arena, req->namespace->path, mount->path, NULL));
+    }
+    for (const struct acl_rule *rule = acl->rules; rule < acl->rules + acl->n_rules; rule++) {
+        struct acl_place place;
+        if (sample_place(mounts, n, rule->pattern.text).routes == NULL &&
+            acl_place_find(req, rule->pattern.text, &place) == OK && place.routes != NULL)
+            mounts[n++] = acl_place_at(arena, &place, "");
+    }
+    *ret_n = n;
+    return mounts;
 }
 
 struct acl_place acl_place_at(struct arena *arena, const struct acl_place *place, const char *below)

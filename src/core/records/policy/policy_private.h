@@ -138,6 +138,9 @@ static inline bool rule_is_guard(const struct acl_rule *rule)
     return rule->capabilities == CAP_DENY || rule->limits.controlled != 0;
 }
 
+/* What one policy has in the rule, or NULL. */
+const struct grant *rule_grant_of(const struct acl_rule *rule, const char *policy);
+
 /* What a rule says to a request that needs one of these capabilities. */
 static inline enum acl_reason rule_reason(const struct acl_rule *rule, unsigned capabilities)
 {
@@ -216,6 +219,8 @@ int acl_place_find(struct request *req, const char *path, struct acl_place *ret_
 struct acl_place acl_place_of_request(const struct request *req, const char *path);
 /* The place of `path` in a mount of the request's namespace. */
 struct acl_place acl_place_in(struct request *req, const struct mount *mount, const char *path);
+/* The mounts of the request's namespace, and those of other namespaces that a rule names. Owned by the arena. */
+const struct acl_place *acl_mounts(struct request *req, struct arena *arena, const struct acl *acl, size_t *ret_n);
 /* The row that serves a request with this capability, or NULL. */
 const struct route *acl_place_route(const struct acl_place *place, unsigned capability);
 /* The same place with another path below its mount. */
@@ -237,6 +242,12 @@ struct inquiry {
 
 /* verdict->rule grants the capability. Restricts the verdict by the exceptions that hold against that rule. */
 void apply_exceptions(struct inquiry inquiry, struct acl_verdict *verdict);
+
+/* ---- policy_names.c ---- */
+
+struct route_names;
+/* Adds to the names in the inquiry's path those that its body, or the record that it is about, gives. */
+void inquiry_add_names(const struct inquiry *inquiry, struct route_names *names);
 
 /* ---- policy_parameters.c ---- */
 

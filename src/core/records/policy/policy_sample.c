@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/str.h"
 #include "core/engine/router.h"
 #include "core/engine/second_paths.h"
 
@@ -82,6 +83,20 @@ const char *sample_on_route(struct arena *arena, const char *sample, const struc
     if (path == NULL && strncmp(sample, any.path, mount->mount_len) == 0) /* a name with slashes, before a tail */
         path = sample;
     return path != NULL && sample_has_route(arena, path + mount->mount_len, mount->routes, route) ? path : NULL;
+}
+
+struct acl_place sample_place(const struct acl_place *mounts, size_t n_mounts, const char *sample)
+{
+    for (const struct acl_place *mount = mounts; mount < mounts + n_mounts; mount++)
+        if (str_starts_with(sample, mount->path))
+            return (struct acl_place){sample, mount->mount_len, mount->routes, mount->keeps_case};
+    return (struct acl_place){sample};
+}
+
+const struct route *sample_route(struct arena *arena, struct acl_place place, unsigned capability)
+{
+    place.path = sample_for_router(arena, place.path);
+    return acl_place_route(&place, capability);
 }
 
 bool sample_has_route(struct arena *arena, const char *below, const struct route *routes, const struct route *route)

@@ -17,6 +17,10 @@ const char *sample_on_route(struct arena *arena, const char *sample, const struc
                             const struct route *route);
 /* The router rejects wildcards and templates in names, so this replaces their characters with 'x'. */
 const char *sample_for_router(struct arena *arena, const char *sample);
+/* The place of a sample in one of these mounts; without routes if it is in none. */
+struct acl_place sample_place(const struct acl_place *mounts, size_t n_mounts, const char *sample);
+/* Like acl_place_route(), for the place of a sample. */
+const struct route *sample_route(struct arena *arena, struct acl_place place, unsigned capability);
 /* Whether the router takes a sample, without its mount, to this row. */
 bool sample_has_route(struct arena *arena, const char *below, const struct route *routes, const struct route *route);
 /*

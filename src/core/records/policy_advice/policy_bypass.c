@@ -69,6 +69,22 @@ static void check_capabilities(struct linter *linter, const struct acl_rule *rul
 
 /* ---- Another rule that wins where both match ---- */
 
+/* The grant wins on the sample as written, but an exception may hold there all the same. */
+static bool stays_granted(struct linter *linter, const char *sample, const struct acl_rule *grant,
+                          unsigned capabilities)
+{
+    const struct bypass_search *search = linter->search;
+    const struct acl_place place = sample_place(search->mounts, search->n_mounts, sample);
+    for (unsigned rest = capabilities; rest != 0 && linter_may_spend(linter, 1000); rest &= rest - 1) {
+        const struct route *route = sample_route(&linter->arena, place, rest & -rest);
+        struct acl_verdict verdict = {ACL_ALLOWED, grant};
+        apply_exceptions((struct inquiry){search->req, linter->acl, place, route, rest & -rest}, &verdict);
+        if (verdict.carry.grant == NULL)
+            return true;
+    }
+    return false;
+}
+
 static void check_precedence(struct linter *linter, const struct acl_rule *rule, const struct acl_rule *other)
 {
     bool is_denial = rule->capabilities == CAP_DENY;
@@ -78,7 +94,8 @@ static void check_precedence(struct linter *linter, const struct acl_rule *rule,
     const char *path = sample_of_rule(&linter->arena, &rule->pattern);
     const char *other_path = sample_of_rule(&linter->arena, &other->pattern);
     const char *overlap = sample_overlap(&linter->arena, path, other_path);
-    if (overlap == NULL || linter_winner(linter, overlap, false) != other)
+    if (overlap == NULL || linter_winner(linter, overlap, false) != other ||
+        !stays_granted(linter, overlap, other, escaped))
         return;
     bool is_within = pattern_contains(&rule->pattern, &other->pattern);
     if (!is_denial)

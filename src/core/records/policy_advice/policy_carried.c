@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/str.h"
+#include "base/buf.h"
 #include "core/engine/request.h"
 #include "core/records/policy/policy_sample.h"
 
@@ -19,24 +19,15 @@ struct search {
     void *arg;
 };
 
-static struct acl_place place_of(const struct search *search, const char *path)
-{
-    for (const struct acl_place *mount = search->mounts; mount < search->mounts + search->n_mounts; mount++)
-        if (str_starts_with(path, mount->path))
-            return (struct acl_place){path, mount->mount_len, mount->routes, mount->keeps_case};
-    return (struct acl_place){path};
-}
-
 static void try_capability(struct search *search, const char *path, unsigned capability)
 {
     bool as_list = (capability & (CAP_LIST | CAP_SCAN)) != 0;
-    struct inquiry inquiry = {&search->req, search->acl, place_of(search, path), NULL, capability, as_list};
+    const struct acl_place place = sample_place(search->mounts, search->n_mounts, path);
+    struct inquiry inquiry = {&search->req, search->acl, place, NULL, capability, as_list};
     struct acl_verdict verdict = {ACL_ALLOWED, matcher_find(&search->acl->matcher, path, as_list)};
     if (verdict.rule == NULL || !(verdict.rule->capabilities & ~verdict.rule->limits.controlled & capability))
         return;
-    struct acl_place routable = inquiry.place;
-    routable.path = sample_for_router(&search->arena, path);
-    inquiry.route = acl_place_route(&routable, capability);
+    inquiry.route = sample_route(&search->arena, place, capability);
     apply_exceptions(inquiry, &verdict);
     if (verdict.carry.grant != NULL && verdict.rule != NULL)
         search->visit(verdict.rule, path, search->arg);
@@ -69,14 +60,20 @@ static void try_pattern(struct search *search, const struct rule_pattern *patter
     arena_close(&search->arena);
 }
 
-void acl_visit_carried(const struct acl *acl, const struct acl_place *mounts, size_t n_mounts, carried_visitor *visit,
-                       void *arg)
+static bool is_asked_for(const struct acl_rule *rule, const char *policy)
+{
+    return policy == NULL || rule_grant_of(rule, policy) != NULL;
+}
+
+void acl_visit_carried(const struct acl *acl, const char *policy, const struct acl_place *mounts, size_t n_mounts,
+                       carried_visitor *visit, void *arg)
 {
     struct search search = {.acl = acl, .mounts = mounts, .n_mounts = n_mounts, .visit = visit, .arg = arg};
     for (size_t i = 0; i < acl->guards.n; i++)
-        try_pattern(&search, &acl->guards.readings[i].pattern);
+        if (is_asked_for(&acl->guards.readings[i], policy))
+            try_pattern(&search, &acl->guards.readings[i].pattern);
     for (size_t i = 0; i < acl->n_rules; i++)
-        if (!rule_is_guard(&acl->rules[i]) && !acl->rules[i].is_usual)
+        if (!rule_is_guard(&acl->rules[i]) && !acl->rules[i].is_usual && is_asked_for(&acl->rules[i], policy))
             try_pattern(&search, &acl->rules[i].pattern);
     for (size_t i = 0; i < search.req.n_owned; i++)
         json_decref(search.req.owned[i]);
@@ -86,14 +83,28 @@ void acl_visit_carried(const struct acl *acl, const struct acl_place *mounts, si
 
 /* ---- One policy ---- */
 
-/* Templates stay as literal text. NULL if the text is no policy. */
-static struct acl *acl_of(struct arena *arena, const char *text, bool is_beside_wide)
+/* A grant of a mount's implied segment outranks some guards that win over "*". */
+static const char *wide_policy(struct arena *arena, const struct acl_place *mounts, size_t n_mounts)
 {
-    static const char wide[] = "path \"*\" { policy = \"sudo\" }";
+    struct buf text = BUF_INIT;
+    buf_puts(&text, "path \"*\" { policy = \"sudo\" }\n");
+    for (const struct acl_place *mount = mounts; mount < mounts + n_mounts; mount++)
+        for (const struct route *route = mount->routes; route != NULL && route->path != NULL; route++)
+            if ((route->flags & ROUTE_IMPLIED) && strpbrk(mount->path, "\"\\{+") == NULL)
+                buf_printf(&text, "path \"%s%.*s/*\" { policy = \"sudo\" }\n", mount->path,
+                           (int)strcspn(route->path, "/"), route->path);
+    const char *wide = arena_strdup(arena, buf_str(&text));
+    buf_close(&text);
+    return wide;
+}
+
+/* Templates stay as literal text. NULL if the text is no policy. */
+static struct acl *acl_of(struct arena *arena, const char *text, const char *wide)
+{
     struct policy *policies[2] = {NULL};
     struct acl *acl = NULL;
     if (policy_parse("own", text, strlen(text), &policies[0], NULL) == OK &&
-        policy_parse("wide", wide, is_beside_wide ? strlen(wide) : 0, &policies[1], NULL) == OK) {
+        policy_parse("wide", wide, strlen(wide), &policies[1], NULL) == OK) {
         struct acl *unfilled = acl_new(policies, 2, false);
         acl = acl_filled_literally(arena, unfilled);
         acl_unref(unfilled);
@@ -119,9 +130,9 @@ json_t *policy_carried_rules(const char *text, const struct acl_place *mounts, s
     const char *rule;
     struct arena arena;
     arena_init(&arena);
-    struct acl *acl = acl_of(&arena, text, is_beside_wide);
+    struct acl *acl = acl_of(&arena, text, is_beside_wide ? wide_policy(&arena, mounts, n_mounts) : "");
     if (acl != NULL)
-        acl_visit_carried(acl, mounts, n_mounts, describe_once, found);
+        acl_visit_carried(acl, NULL, mounts, n_mounts, describe_once, found);
     json_object_foreach(found, rule, description)
         json_array_append(descriptions, description);
     json_decref(found);

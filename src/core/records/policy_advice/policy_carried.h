@@ -8,8 +8,9 @@
 
 /* `path` is a sample on which the rule is carried over, valid only during the call. A rule may come more than once. */
 typedef void carried_visitor(const struct acl_rule *rule, const char *path, void *arg);
-void acl_visit_carried(const struct acl *acl, const struct acl_place *mounts, size_t n_mounts, carried_visitor *visit,
-                       void *arg);
+/* Tries the rules of one policy, or all if it is NULL. */
+void acl_visit_carried(const struct acl *acl, const char *policy, const struct acl_place *mounts, size_t n_mounts,
+                       carried_visitor *visit, void *arg);
 
 /*
  * Returns a new array of `RULE (at PATH)`, with one example each; empty if the text is no policy. With is_beside_wide,

@@ -6,6 +6,7 @@
 
 #include "base/json.h"
 #include "config/control_group.h"
+#include "core/records/policy_advice/policy_carried.h"
 #include "core/records/policy_advice/policy_explain.h"
 #include "core/records/policy/policy_sample.h"
 
@@ -108,12 +109,20 @@ static void compare_overlaps(struct comparison *comparison, const struct acl *ac
     }
 }
 
-static bool is_from(const struct acl_rule *rule, const char *policy)
+static void compare_carried(const struct acl_rule *rule, const char *path, void *comparison)
 {
-    for (size_t i = 0; i < rule->n_grants; i++)
-        if (strcmp(rule->grants[i].policy, policy) == 0)
-            return true;
-    return false;
+    (void)rule;
+    compare_at(comparison, path);
+}
+
+/* The paths beyond their own that the policy's exceptions reach. */
+static void compare_exceptions(struct comparison *comparison, const struct acl *acl, const char *name)
+{
+    size_t n;
+    struct acl *literal = acl_filled_literally(&comparison->arena, acl);
+    const struct acl_place *mounts = acl_mounts(comparison->req, &comparison->arena, literal, &n);
+    acl_visit_carried(literal, name, mounts, n, compare_carried, comparison);
+    acl_unref(literal);
 }
 
 static int compare_rules(struct request *req, struct comparison *comparison, const struct acl *acl, const char *name)
@@ -126,9 +135,11 @@ static int compare_rules(struct request *req, struct comparison *comparison, con
     for (size_t i = 0; i < acl->n_rules && (rc = request_in_time(req)) == OK; i++) {
         const struct rule_pattern *pattern = &acl->rules[i].pattern;
         compare_sample(comparison, sample_of_rule(&comparison->arena, pattern), pattern->is_prefix);
-        if (pattern->kind != RULE_EXACT && is_from(&acl->rules[i], name))
+        if (pattern->kind != RULE_EXACT && rule_grant_of(&acl->rules[i], name) != NULL)
             compare_overlaps(comparison, acl, pattern);
     }
+    if (rc == OK)
+        compare_exceptions(comparison, acl, name);
     return rc;
 }
 

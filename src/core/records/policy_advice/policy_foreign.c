@@ -234,14 +234,9 @@ static void visit_exception(const struct acl_rule *rule, const char *path, void 
 
 static void try_exceptions(struct search *search)
 {
-    struct request *req = search->req;
-    size_t n = mount_table_count(req->mounts);
-    struct acl_place *mounts = arena_alloc(&search->arena, (n + 1) * sizeof *mounts);
-    for (size_t i = 0; i < n; i++) {
-        const struct mount *mount = mount_table_at(req->mounts, i);
-        mounts[i] = acl_place_in(req, mount, arena_join(&search->arena, req->namespace->path, mount->path, NULL));
-    }
-    acl_visit_carried(search->acl, mounts, n, visit_exception, search);
+    size_t n;
+    const struct acl_place *mounts = acl_mounts(search->req, &search->arena, search->acl, &n);
+    acl_visit_carried(search->acl, NULL, mounts, n, visit_exception, search);
 }
 
 void policy_foreign_differences(struct request *req, const struct acl *acl, enum foreign_cause cause,
