@@ -110,12 +110,23 @@ static bool repeats_unchosen_permit(struct request *req)
     return true;
 }
 
+/* Terraform cannot send not_after_bound, so a chosen permit survives a write that replaces the role. */
+static void keep_chosen_permit(struct request *req, json_t *role)
+{
+    json_t *stored;
+    if (pki_role_load(req, capture(req, "name"), &stored) == OK && json_flag(stored, ROLE_CHOSE_PERMIT, false) &&
+        json_str_is(stored, "not_after_bound", "permit"))
+        json_object_update_new(role, json_pack("{s:s, s:b}", "not_after_bound", "permit", ROLE_CHOSE_PERMIT, true));
+}
+
 /* Version 2.6 would issue nothing with max-ttl, so until format 9 the default is stored as it was there. */
 static int take_not_after_bound(struct request *req, json_t *role)
 {
     const char *given = field_str(req, "not_after_bound", NULL);
     if (given != NULL)
         json_object_del(role, ROLE_CHOSE_PERMIT);
+    else
+        keep_chosen_permit(req, role);
     if (given != NULL && strcmp(given, "max-ttl") == 0)
         return request_require_format(req, FORMAT_2_7, "not_after_bound=max-ttl");
     if (given != NULL && strcmp(given, "permit") == 0 && !repeats_unchosen_permit(req))

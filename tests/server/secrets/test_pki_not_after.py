@@ -81,7 +81,15 @@ def test_a_role_keeps_its_bound_when_it_is_patched_written_back_or_copied(root: 
         assert root.write(f"{pki}/roles/{name}", **shown).ok(200).data == shown and "chose_permit" not in shown
         assert is_cut(root, pki, name) == (bound == "max-ttl")
     root.write(f"{pki}/roles/r", **ROLE).ok(200)
-    assert is_cut(root, pki)
+    assert is_cut(root, pki) == (bound != "permit")
+
+
+def test_a_chosen_permit_survives_a_write_that_does_not_name_the_bound(root: Client, unique: str) -> None:
+    pki = set_up(root, unique)
+    root.patch(f"{unique}/roles/r", not_after_bound="permit").ok(200)
+    assert root.write(f"{unique}/roles/r", **ROLE).ok(200).data["not_after_bound"] == "permit" and not is_cut(root, pki)
+    root.write(f"{unique}/roles/r", **ROLE, not_after_bound="max-ttl").ok(200)
+    assert root.write(f"{unique}/roles/r", **ROLE).ok(200).data["not_after_bound"] == "max-ttl" and is_cut(root, pki)
 
 
 def test_the_permit_of_a_role_of_2_6_counts_only_once_it_is_asked_for(nodes: Any) -> None:
