@@ -191,6 +191,16 @@ const struct config_block config_blocks[] = {
     {0},
 };
 
+/* At the top level, an unknown name may also be a misspelt block, or a listener's setting outside its block. */
+static int check_unknown(const char *file, const struct hcl_item *item, struct err *err)
+{
+    static const struct config_key blocks[] = {{"namespace", .restricts = true}, {"user_lockout", .restricts = true}, {"audit", .restricts = true}, {0}};
+    const struct config_key *misplaced = config_find_key(config_listener_keys, item->key);
+    if (misplaced != NULL && misplaced->restricts)
+        return config_fail(err, file, item->line, "\"%s\" belongs in a listener block", item->key);
+    return config_check_near_miss(file, item->line, blocks, item->key, err);
+}
+
 static int read_item(const char *file, const struct hcl_item *item, struct config *config, struct err *err)
 {
     struct hcl_body alone = {.items = (struct hcl_item *)item, .n_items = 1};
@@ -198,7 +208,8 @@ static int read_item(const char *file, const struct hcl_item *item, struct confi
         if (block->read != NULL && strcmp(item->key, block->name) == 0)
             return block->read(file, item, config, err);
     }
-    return config_read_keys(file, &alone, config_keys, config, err);
+    int rc = config_find_key(config_keys, item->key) == NULL ? check_unknown(file, item, err) : OK;
+    return rc == OK ? config_read_keys(file, &alone, config_keys, config, err) : rc;
 }
 
 struct file_id {

@@ -75,8 +75,7 @@ const struct config_key config_listener_keys[] = {
     {"max_request_size", KEY_LIMIT, LISTENER(max_request_size), NULL, "32 MiB",
      "Maximum size of a request's body in bytes. At most 64 MiB; a negative value means 64 MiB. Snapshots "
      "have their "
-     "own limit, `max_snapshot_size`.",
-     .restricts = true},
+     "own limit, `max_snapshot_size`."},
     {"max_snapshot_size", KEY_COUNT, LISTENER(max_snapshot_size), NULL, "64 GiB",
      "Maximum size in bytes of a snapshot that is restored."},
     {"max_request_duration", KEY_SECONDS, LISTENER(max_request_duration_s), NULL, "`default_max_request_duration`",

@@ -2,6 +2,7 @@
 #include "config/config_keys.h"
 
 #include <ctype.h>
+#include <limits.h>
 #include <errno.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -250,26 +251,34 @@ const struct config_key *config_find_key(const struct config_key *keys, const ch
     return NULL;
 }
 
-/* Upper case and dashes do not count as mistakes. Returns NULL if no key is close. */
+/* A key is close if a third of its letters differ at most. Case and dashes do not count. NULL if none is. */
 static const struct config_key *nearest_key(const struct config_key *keys, const char *name)
 {
     char typed[64];
     snprintf(typed, sizeof typed, "%s", name);
     for (char *c = typed; *c != '\0'; c++)
         *c = *c == '-' ? '_' : (char)tolower((unsigned char)*c);
-    struct nearest nearest = nearest_to(typed);
+    struct nearest nearest = {.typed = typed, .distance = INT_MAX};
     for (const struct config_key *key = keys; key->name != NULL; key++)
         nearest_see(&nearest, key->name);
-    return nearest.name != NULL ? config_find_key(keys, nearest.name) : NULL;
+    bool is_close = nearest.name != NULL && 3 * (size_t)nearest.distance <= strlen(nearest.name);
+    return is_close ? config_find_key(keys, nearest.name) : NULL;
 }
 
-int config_check_unknown(const char *file, int line, const struct config_key *keys, const char *name, struct err *err)
+int config_check_near_miss(const char *file, int line, const struct config_key *keys, const char *name, struct err *err)
 {
     const struct config_key *meant = nearest_key(keys, name);
-    if (meant != NULL && meant->restricts)
-        return config_fail(err, file, line, "unknown setting \"%.64s\": did you mean \"%s\"?", name, meant->name);
-    config_warn(file, line, "unknown setting \"%.64s\"", name);
-    return OK;
+    if (meant == NULL || !meant->restricts)
+        return OK;
+    return config_fail(err, file, line, "unknown setting \"%.64s\": did you mean \"%s\"?", name, meant->name);
+}
+
+static int read_unknown(const char *file, const struct hcl_item *item, const struct config_key *keys, struct err *err)
+{
+    int rc = config_check_near_miss(file, item->line, keys, item->key, err);
+    if (rc == OK)
+        config_warn(file, item->line, "unknown setting \"%.64s\"", item->key);
+    return rc;
 }
 
 int config_read_keys(const char *file, const struct hcl_body *body, const struct config_key *keys, void *ret,
@@ -279,8 +288,7 @@ int config_read_keys(const char *file, const struct hcl_body *body, const struct
     for (size_t i = 0; rc == OK && i < body->n_items; i++) {
         const struct hcl_item *item = &body->items[i];
         const struct config_key *key = config_find_key(keys, item->key);
-        rc = key != NULL ? read_key(file, item, key, ret, err)
-                         : config_check_unknown(file, item->line, keys, item->key, err);
+        rc = key != NULL ? read_key(file, item, key, ret, err) : read_unknown(file, item, keys, err);
     }
     return rc;
 }

@@ -65,10 +65,10 @@ void config_warn(const char *file, int line, const char *fmt, ...) PRINTF_LIKE(3
 
 /* NULL: it is not there. */
 const struct config_key *config_find_key(const struct config_key *keys, const char *name);
-/* Warns of a setting that is not in the table. ERR_INVALID if it is a near miss of one that restricts. */
-int config_check_unknown(const char *file, int line, const struct config_key *keys, const char *name,
-                         struct err *err) MUST_CHECK;
-/* Sets the members of `ret` that the body names. Other keys go to config_check_unknown(). */
+/* ERR_INVALID if a name that is not in the table is close to a key that restricts. */
+int config_check_near_miss(const char *file, int line, const struct config_key *keys, const char *name,
+                           struct err *err) MUST_CHECK;
+/* Sets the members of `ret` that the body names. Refuses near misses, and warns of other unknown keys. */
 int config_read_keys(const char *file, const struct hcl_body *body, const struct config_key *keys, void *ret,
                      struct err *err) MUST_CHECK;
 

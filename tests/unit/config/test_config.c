@@ -476,6 +476,11 @@ static void misspelt_restrictions(void **state)
         assert_misspelling_refused(typed, name);
     }
     assert_misspelling_refused("TLS-require-and-verify-client-certs", name);
+    assert_misspelling_refused("tls_require_and_verify_client_certificate", name);
+    assert_misspelling_refused("require_and_verify_client_cert", name);
+    assert_misspelling_refused("tls_minimum_version", "tls_min_version");
+    assert_refused("c.hcl", STORAGE LISTENER "tls_require_and_verify_client_cert = true\n", "belongs in a listener");
+    assert_refused("c.hcl", STORAGE LISTENER "namespaces \"*\" {}\n", "did you mean \"namespace\"?");
     assert_misspelling_refused("chroot_namspace", "did you mean \"chroot_namespace\"?");
     assert_refused("c.hcl", STORAGE LISTENER "max_leases_ttl = 5\n", "max_lease_ttl");
     assert_warns(STORAGE LISTENER "log_levle = \"info\"\n", "unknown setting");
