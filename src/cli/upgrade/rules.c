@@ -64,8 +64,8 @@ static bool is_below_root(const struct upgrade_record *record)
 /* Looks for loopback where a URL or a connection string has its host. MySQL's "@/" has none, which means loopback. */
 static bool names_loopback(const struct upgrade_record *config)
 {
-    static const char *const marks[] = {"/127.",     "@127.", "(127.", "=127.", ",127.",
-                                        "localhost", "[::1]", "=::1",  "@/"};
+    static const char *const marks[] = {"/127.",    "@127.",     "(127.", "=127.", ",127.", ":127.",
+                                        "/0.0.0.0", "localhost", "[::1]", "=::1",  "@/"};
     char *text = json_format(config->data);
     bool is_named = false;
     for (size_t i = 0; i < sizeof marks / sizeof marks[0]; i++)
@@ -75,6 +75,7 @@ static bool names_loopback(const struct upgrade_record *config)
 }
 
 #define LOOPBACK_RULE                                                                                                  \
+    .needs_action = true,                                                                                              \
     .change = "Mounts in a namespace no longer connect to the server's loopback, except to revoke existing leases.",   \
     .advice = "Add `loopback` to `lend` in the namespace's block, as you upgrade each node. 2.6.0 refuses that word.", \
     .affects_mount = is_below_root, .affects = names_loopback
