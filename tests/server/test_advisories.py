@@ -73,7 +73,6 @@ NO_SECRETS = {
     ("src/core/records/credential/credential_walk.c", "dir"): "the name of a directory",
     ("src/core/records/token/lockout.c", "req->login.path"): "two storage paths of the same login",
     ("src/core/records/token/recent_login.c", "req->token->path"): "the path at which a token was created",
-    ("src/auth/token/escape.c", "entity_of(order)"): "an entity's ID",
     ("src/core/records/identity/origin.c", "entity_id"): "an entity's ID",
     ("src/core/records/policy/policy_events.c", "((const struct layer *)a)->digest"): "a checksum of a policy's rules",
     ("src/plugin_mount/answer.c", "answer_error_text(reply)"): "the text of an error",

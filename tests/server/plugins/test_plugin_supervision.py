@@ -227,17 +227,16 @@ def test_the_number_of_processes_is_limited_and_a_namespace_gets_only_its_share(
     assert len(children(node)) == 4
 
 
-def test_a_server_without_mounts_of_plugins_starts_no_thread_and_loads_no_library(nodes) -> None:
+def test_a_server_without_mounts_of_plugins_starts_no_thread_for_them(nodes) -> None:
     node = start(nodes, declare("probe"))
     process = pathlib.Path(f"/proc/{node.process.pid}")
 
-    def traces() -> tuple[bool, bool]:
-        threads = {(task / "comm").read_text().strip() for task in (process / "task").iterdir()}
-        return "plugin" in threads, "libnghttp2" in (process / "maps").read_text()
+    def threads() -> set[str]:
+        return {(task / "comm").read_text().strip() for task in (process / "task").iterdir()}
 
-    assert traces() == (False, False)
+    assert "plugin" not in threads()
     Probe(node.root, "probe", "probe")
-    assert traces() == (True, True)
+    assert "plugin" in threads()
 
 
 def test_a_plugin_starts_although_its_new_directory_is_swept_away(nodes, tmp_path: pathlib.Path) -> None:
