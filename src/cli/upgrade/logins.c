@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/str.h"
 #include "base/words.h"
 #include "cli/upgrade/policy.h"
 
@@ -74,7 +75,7 @@ static bool trusts_public_issuer(const json_t *config)
     static const char issuers_and_keys[] =
         "https://token.actions.githubusercontent.com https://token.actions.githubusercontent.com/.well-known/jwks "
         "https://gitlab.com https://gitlab.com/oauth/discovery/keys https://gitlab.com/-/jwks "
-        "https://accounts.google.com https://www.googleapis.com/oauth2/v3/certs "
+        "https://accounts.google.com accounts.google.com https://www.googleapis.com/oauth2/v3/certs "
         "https://agent.buildkite.com https://agent.buildkite.com/.well-known/jwks "
         "https://app.terraform.io https://app.terraform.io/.well-known/jwks "
         "https://app.eu.terraform.io https://app.eu.terraform.io/.well-known/jwks";
@@ -84,8 +85,19 @@ static bool trusts_public_issuer(const json_t *config)
     return has_any(config, field) && has_word(issuers_and_keys, json_str(config, field, ""));
 }
 
+static bool binds_users(const json_t *role)
+{
+    const char *name;
+    const json_t *bound;
+    json_object_foreach(json_map_at(role, "bound_claims"), name, bound) {
+        if (!has_word("iss /iss aud /aud", name) && !str_starts_with(name, "/aud/"))
+            return true;
+    }
+    return has_any(role, "bound_subject");
+}
+
 bool upgrade_admits_everybody(const struct upgrade_record *role)
 {
-    return json_str_is(role->data, "role_type", "jwt") && !has_any(role->data, "bound_subject") &&
-           !has_any(role->data, "bound_claims") && trusts_public_issuer(upgrade_related(role, "config"));
+    return json_str_is(role->data, "role_type", "jwt") && !binds_users(role->data) &&
+           trusts_public_issuer(upgrade_related(role, "config"));
 }

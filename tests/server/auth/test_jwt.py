@@ -456,14 +456,17 @@ def trust(root, unique, key, **config):
 
 
 @pytest.mark.coffer_only
-@pytest.mark.parametrize("issuer", [GITHUB, "https://gitlab.com", "https://accounts.google.com", "https://agent.buildkite.com",
-                                    "https://app.terraform.io", "https://app.eu.terraform.io"])
+@pytest.mark.parametrize("issuer", [GITHUB, "https://gitlab.com", "https://accounts.google.com", "accounts.google.com",
+                                    "https://agent.buildkite.com", "https://app.terraform.io", "https://app.eu.terraform.io"])
 def test_a_role_for_a_public_issuer_must_bind_more_than_an_audience(server, root, unique, issuer):
     key, role = new_key(), {"role_type": "jwt", "user_claim": "sub", "bound_audiences": "coffer"}
     mount = trust(root, unique, key, bound_issuer=issuer)
     for loose in {}, {"bound_claims": {}}, {"bound_subject": ""}, {"token_bound_cidrs": "127.0.0.0/8"}, {"bound_claims_type": "glob"}:
         root.write(f"{mount}/role/r", **role, **loose).refused(400, "bound_subject or bound_claims")
-    for number, bound in enumerate([{"bound_subject": "ann"}, {"bound_claims": {"sub": "ann"}}, {"bound_claims": {"sub": "*"}, "bound_claims_type": "glob"}]):
+    for claims in {"aud": "coffer"}, {"iss": issuer}, {"/aud": "coffer", "/iss": issuer}, {"/aud/0": "coffer"}:
+        root.write(f"{mount}/role/r", **role, bound_claims=claims).refused(400, 'other than "aud" and "iss"')
+    for number, bound in enumerate([{"bound_subject": "ann"}, {"bound_claims": {"iss": issuer, "sub": "ann"}},
+                                    {"bound_claims": {"sub": "ann"}}, {"bound_claims": {"sub": "*"}, "bound_claims_type": "glob"}]):
         make_role(root, mount, f"r{number}", **bound)
         login(server, mount, signed(key, iss=issuer), f"r{number}").ok(200)
     root.write(f"{mount}/role/r0", bound_subject="").refused(400, "bound_subject or bound_claims")

@@ -35,6 +35,7 @@ RECORDS: list[tuple[str, dict[str, Any], str]] = [
     ("auth/sso/role/plain", JWT, "missing-groups-claim"),
     ("auth/ci/config", {"jwt_validation_pubkeys": pem(KEY), "bound_issuer": GITHUB}, ""),
     ("auth/ci/role/open", JWT, "jwt-public-issuer"),
+    ("auth/ci/role/issuer", JWT | {"bound_claims": {"iss": GITHUB}}, "jwt-public-issuer"),
     ("auth/ci/role/subject", JWT | {"bound_subject": "ann"}, ""),
     ("auth/ci/role/glob", JWT | {"bound_claims": {"sub": "*"}, "bound_claims_type": "glob"}, ""),
     ("auth/own/config", {"jwt_validation_pubkeys": pem(KEY), "bound_issuer": f"{GITHUB}/my-enterprise"}, ""),
@@ -54,7 +55,8 @@ def test_the_check_names_the_affected_records_and_exactly_the_roles_that_stop_wo
     assert {found for found in findings(report) if found[0] in rules} == {(rule, path) for path, _, rule in RECORDS if rule}
 
     def refused() -> set[str]:
-        return {f"auth/ci/role/{role}" for role in ("open", "subject", "glob") if login(node, "auth/ci", signed(KEY, iss=GITHUB), role).status != 200}
+        return {f"auth/ci/role/{role}" for role in ("open", "issuer", "subject", "glob")
+                if login(node, "auth/ci", signed(KEY, iss=GITHUB), role).status != 200}
     assert not refused()
     node.upgrade()
     assert refused() == named_by(report, "jwt-public-issuer")
