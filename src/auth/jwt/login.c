@@ -114,7 +114,7 @@ int jwt_admit(struct request *req, const json_t *config, const char *role_name, 
     if (rc == OK)
         rc = claims_check_bound(req, role, claims);
     if (rc == OK)
-        rc = groups_check_missing(req, user, NULL, &req->auth.groups);
+        rc = groups_check_missing(req, user, json_list_at(role, "token_policies"), &req->auth.groups);
     if (rc == OK)
         rc = claims_metadata(req, role, claims, &metadata);
     if (rc != OK)

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A login that may lack some of the user's groups lifts none of their restrictions."""
 import copy
+import json
 from typing import Any
 
 import pytest
@@ -95,6 +96,89 @@ def test_any_denial_counts_if_the_users_tokens_may_have_other_policies(admin: Cl
     else:
         admin.write("sys/policies/acl/staff", policy='path "auth/token/create/jobs" { capabilities = ["update"] }').ok()
     company.login("plain").refused(400, 'restrictions of policy "of-group"')
+
+
+NARROW = RESTRICTIONS["narrower rule"]
+EVERYTHING = 'path "*" { capabilities = ["create", "read", "update", "patch", "delete", "list", "scan", "subscribe", "sudo"] }'
+
+
+def without_wide_role(admin: Client, policy: str) -> Company:
+    """No role of the mount gives the policy "staff" any more, and Bob's earlier token is revoked."""
+    company = Company(admin, policy)
+    company.bob.write("auth/token/revoke-self").ok()
+    make_role(admin, "auth/jwt", "staff", groups_claim="groups", token_policies=[])
+    admin.write("sys/policies/acl/everything", policy=EVERYTHING).ok()
+    return company
+
+
+@pytest.mark.parametrize("method", ["userpass", "approle", "jwt", "token role"])
+def test_a_login_without_groups_lifts_no_narrower_rule_for_the_entitys_other_tokens(admin: Client, method: str) -> None:
+    company = without_wide_role(admin, NARROW)
+    if method == "jwt":
+        company.mount("other")
+        make_role(admin, "auth/other", "plain", token_policies="staff")
+        path, login = "login", {"role": "plain", "jwt": signed(KEY, sub="bob")}
+    elif method == "approle":
+        admin.write("sys/auth/other", type="approle").ok()
+        admin.write("auth/other/role/job", role_id="bob", token_policies="staff").ok()
+        path, login = "login", {"role_id": "bob", "secret_id": admin.write("auth/other/role/job/secret-id").data["secret_id"]}
+    else:
+        admin.write("sys/auth/other", type="userpass").ok()
+        admin.write("auth/other/users/bob", password="secret", token_policies="staff" if method == "userpass" else "jobs").ok()
+        admin.write("sys/policies/acl/jobs", policy='path "auth/token/create/jobs" { capabilities = ["update"] }').ok()
+        admin.write("auth/token/roles/jobs", allowed_policies="staff").ok()
+        path, login = "login/bob", {"password": "secret"}
+    accessor = admin.read("sys/auth/other").ok(200).data["accessor"]
+    admin.write("identity/entity-alias", name="bob", mount_accessor=accessor, canonical_id=company.entity).ok()
+    company.bob = company.client(company.client().write(f"auth/other/{path}", **login).ok(200).auth["client_token"])
+    if method == "token role":
+        company.bob = company.client(company.bob.write("auth/token/create/jobs").ok(200).auth["client_token"])
+    for role, remedy in ("staff", "Have the provider report the user's groups"), ("plain", "Use a role with groups_claim"):
+        company.login(role).refused(400, 'without the group "trainees" a member would lose the restrictions of policy "of-group": '
+                                         f'its rule "{admin.namespace}/kv/prod" narrows "{admin.namespace}/kv/*" of policy "staff". '
+                                         f"{remedy}, or change that rule")
+    assert not company.bob_reads()
+    company.login("staff", groups=[]).ok(200)
+    assert company.bob_reads()
+
+
+def test_the_wide_policies_of_other_users_refuse_no_login(admin: Client) -> None:
+    company = without_wide_role(admin, NARROW)
+    make_role(admin, "auth/jwt", "boss", bound_subject="boss", token_policies="everything")
+    make_role(admin, "auth/jwt", "board", bound_claims={"sub": ["ann", "eve"]}, token_policies="everything")
+    admin.write("auth/token/roles/wide", allowed_policies="everything").ok()
+    for method in "userpass", "approle":
+        admin.write(f"sys/auth/{method}", type=method).ok()
+        accessor = admin.read(f"sys/auth/{method}").ok(200).data["accessor"]
+        admin.write("identity/entity-alias", name="bob", mount_accessor=accessor, canonical_id=company.entity).ok()
+    admin.write("auth/userpass/users/boss", password="secret", token_policies="everything").ok()
+    admin.write("auth/approle/role/boss", token_policies="everything").ok()
+    company.login("staff").ok(200)
+    assert not company.is_member()
+    for user in "boss", "eve":
+        company.login("staff", sub=user, groups=["interns"]).ok(200)
+        company.login("staff", sub=user).refused(400, '/*" of policy "everything"')
+
+
+def test_only_the_policies_of_this_login_count_for_a_user_who_leaves_no_group(admin: Client) -> None:
+    company = without_wide_role(admin, NARROW)
+    make_role(admin, "auth/jwt", "admins", bound_claims={"groups": "admins"}, token_policies="everything")
+    for _ in range(2):  # the second login finds an entity
+        company.login("staff", sub="newcomer").ok(200)
+
+
+@pytest.mark.parametrize("lacking", [None, "create", "read", "update", "delete", "list"])
+def test_an_administrator_may_leave_a_group_only_if_that_gains_no_access(admin: Client, lacking: str | None) -> None:
+    capabilities = [name for name in ("create", "read", "update", "delete", "list") if name != lacking]
+    company = without_wide_role(admin, f'path "kv/team/*" {{ capabilities = {json.dumps(capabilities)} }}')
+    make_role(admin, "auth/jwt", "boss", bound_subject="bob", token_policies="everything")
+    assert company.login("boss").status == (200 if lacking is None else 400)
+
+
+def test_a_rule_that_lacks_only_sudo_restricts_where_sudo_is_needed(admin: Client) -> None:
+    company = without_wide_role(admin, EVERYTHING.replace('"*"', '"sys/auth/*"').replace(', "sudo"', ""))
+    make_role(admin, "auth/jwt", "boss", bound_subject="bob", token_policies="everything")
+    company.login("boss").refused(400, 'sys/auth/*" narrows')
 
 
 def test_the_denial_of_a_parent_group_is_not_lifted_either(admin: Client) -> None:

@@ -1,4 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * login_denial.c — refuses a login that may lack groups if the user would gain access by that.
+ *
+ * Leaving a group changes every token of the entity, so its rules are compared with all policies that those can have.
+ * A group that the user is not known to be in could only have restricted the new token, so only its policies count.
+ */
 #include "core/engine/login_denial.h"
 
 #include <string.h>
@@ -10,8 +16,8 @@
 #include "core/records/identity/member.h"
 #include "core/records/identity/registry.h"
 #include "core/records/mount/mount.h"
+#include "core/records/policy/login_policies.h"
 #include "core/records/policy/policy_restricts.h"
-#include "core/records/policy/principal.h"
 #include "storage/txn/names.h"
 
 /* All JSON values are owned by the request. */
@@ -22,8 +28,6 @@ struct review {
     json_t *found;        /* the IDs of the groups in the lookup, as keys */
     json_t *kept;         /* the policies that the entity has after the login */
     json_t *missing;      /* a policy that the user may lack because of the gap → the name of its group */
-    struct acl **others;  /* one for each policy that the user's tokens may have besides those */
-    size_t n_others;
 };
 
 static json_t *owned(struct request *req, json_t *value)
@@ -119,117 +123,120 @@ static int note_external_groups(struct request *req, struct review *review)
     return rc;
 }
 
-/* Sets, for each record of the source at or below `dir`: its name → its policies. */
-static int read_source(struct request *req, const struct policy_source *source, const char *dir, json_t *policies)
-{
-    json_t *names = NULL, *record;
-    int rc = mount_list(req, arena_join(&req->arena, source->storage, dir, NULL), &names);
-    for (size_t i = 0; rc == OK && i < json_array_size(names); i++) {
-        const char *name = arena_join(&req->arena, dir, json_string_value(json_array_get(names, i)), NULL);
-        if (name[strlen(name) - 1] == '/')
-            rc = read_source(req, source, name, policies);
-        else if ((rc = mount_get(req, arena_join(&req->arena, source->storage, name, NULL), &record)) == OK)
-            json_object_set(policies, name, principal_source_policies(req, source, owned(req, record)));
-    }
-    json_decref(names);
-    return rc;
-}
-
 /* The groups that the auth method itself maps to policies. These go into the token, and not to the entity. */
 static int note_mapped_groups(struct request *req, struct review *review)
 {
     json_t *groups = owned(req, json_object()), *policies;
     const char *name;
-    int rc = OK;
-    for (const struct policy_source *at = req->mount->engine->policy_sources; rc == OK && at->storage != NULL; at++)
-        rc = at->is_group ? read_source(req, at, "", groups) : OK;
+    int rc = login_policies_of_groups(req, groups);
     json_array_extend(review->kept, review->own);
     json_object_foreach(groups, name, policies)
         note_missing(review, name, policies);
     return rc;
 }
 
-static int find_missing(struct request *req, struct review *review)
+/* ---- Whether that restricts ---- */
+
+/* The policies that the user's tokens may have besides the missing ones. */
+struct others {
+    const json_t *names;
+    struct acl **acls;
+    size_t n;
+};
+
+static int load_others(struct request *req, const struct review *review, bool of_all_tokens, struct others *others)
+{
+    json_t *all = owned(req, json_copy(review->own));
+    json_array_extend(all, review->kept);
+    int rc = of_all_tokens ? login_policies_of_entity(req, review->entity, all) : OK;
+    all = owned(req, json_list_sorted(all));
+    if (rc == OK && of_all_tokens)
+        rc = login_policies_of_children(req, all);
+    others->names = owned(req, json_list_sorted(all));
+    others->acls = arena_alloc(&req->arena, (json_array_size(all) + 1) * sizeof(struct acl *));
+    for (size_t i = 0; rc == OK && i < json_array_size(others->names); i++)
+        if ((rc = policy_literal_acl(req, json_string_value(json_array_get(others->names, i)), &others->acls[i])) == OK)
+            others->n++;
+    return rc;
+}
+
+static const char *describe(struct request *req, struct restriction found, const char *other)
+{
+    if (found.narrowed == NULL)
+        return arena_printf(&req->arena, "its rule \"%.64s\" denies or controls access", found.rule);
+    return arena_printf(&req->arena, "its rule \"%.64s\" narrows \"%.48s\" of policy \"%.48s\"", found.rule,
+                        found.narrowed, other);
+}
+
+/*
+ * Describes how the ACL restricts the user, or returns NULL. Any denial counts if the entity has an alias at another
+ * mount, or if the user may be in groups that no login has reported: their grants may be unknown here.
+ */
+static const char *find_restriction(struct request *req, const struct review *review, const struct others *others,
+                                    const struct acl *acl)
+{
+    bool knows_others =
+        review->lookup->result == GROUPS_WAIVED && json_array_size(json_list_at(review->entity, "aliases")) <= 1;
+    struct restriction found = knows_others ? (struct restriction){0} : acl_denial(req, acl);
+    const char *other = NULL;
+    for (size_t i = 0; found.rule == NULL && i < others->n; i++) {
+        found = acl_restriction(req, acl, others->acls[i]);
+        other = json_string_value(json_array_get(others->names, i));
+    }
+    return found.rule != NULL ? describe(req, found, other) : NULL;
+}
+
+static int refuse(struct request *req, const char *gap, const char *group, const char *policy, const char *restriction)
+{
+    const char *remedy = gap != NULL ? "Have the provider report the user's groups" : "Use a role with groups_claim";
+    return groups_unknown(req, arena_printf(&req->arena,
+                                            "%s, and without the group \"%.64s\" a member would lose the restrictions "
+                                            "of policy \"%.64s\": %s. %s, or change that rule",
+                                            gap != NULL ? gap : "the role has no groups_claim", group, policy,
+                                            restriction, remedy));
+}
+
+static int check_policy(struct request *req, const struct review *review, const struct others *others,
+                        const char *policy, const char *group)
+{
+    struct acl *acl;
+    int rc = policy_literal_acl(req, policy, &acl);
+    if (rc != OK)
+        return rc;
+    const char *restriction = find_restriction(req, review, others, acl);
+    acl_unref(acl);
+    return restriction != NULL ? refuse(req, review->lookup->gap, group, policy, restriction) : request_in_time(req);
+}
+
+static int check_missing(struct request *req, const struct review *review, bool of_all_tokens)
+{
+    struct others others = {0};
+    const char *policy;
+    const json_t *group;
+    int rc = json_object_size(review->missing) > 0 ? load_others(req, review, of_all_tokens, &others) : OK;
+    json_object_foreach(review->missing, policy, group)
+        rc = rc == OK ? check_policy(req, review, &others, policy, json_string_value(group)) : rc;
+    while (others.n > 0)
+        acl_unref(others.acls[--others.n]);
+    return rc;
+}
+
+static int check_left_groups(struct request *req, struct review *review)
 {
     json_t *left = owned(req, json_array());
     int rc = find_kept(req, review, left);
     for (size_t i = 0; rc == OK && i < json_array_size(left); i++)
         rc = note_missing_group(req, review, json_string_value(json_array_get(left, i)));
-    if (rc != OK || review->lookup->result == GROUPS_WAIVED)
-        return rc;
-    rc = note_external_groups(req, review);
-    return rc == OK ? note_mapped_groups(req, review) : rc;
+    return rc == OK ? check_missing(req, review, true) : rc;
 }
 
-/* ---- Whether that restricts ---- */
-
-/* The user's earlier tokens may be from any role of the mount. */
-static int add_role_policies(struct request *req, json_t *names)
+static int check_possible_groups(struct request *req, struct review *review)
 {
-    json_t *roles = owned(req, json_object()), *policies;
-    const char *role;
-    int rc = OK;
-    for (const struct policy_source *at = req->mount->engine->policy_sources; rc == OK && at->storage != NULL; at++)
-        rc = at->role_metadata != NULL ? read_source(req, at, "", roles) : OK;
-    json_object_foreach(roles, role, policies)
-        json_array_extend(names, policies);
-    return rc;
-}
-
-static int load_others(struct request *req, struct review *review)
-{
-    json_t *all = owned(req, json_copy(review->own));
-    json_array_extend(all, review->kept);
-    int rc = add_role_policies(req, all);
-    const json_t *names = owned(req, json_list_sorted(all));
-    review->others = arena_alloc(&req->arena, (json_array_size(names) + 1) * sizeof(struct acl *));
-    for (size_t i = 0; rc == OK && i < json_array_size(names); i++)
-        if ((rc = policy_literal_acl(req, json_string_value(json_array_get(names, i)), &review->others[i])) == OK)
-            review->n_others++;
-    return rc;
-}
-
-/*
- * Any denial counts unless all policies of the user's tokens are known here. They are not if the entity has an alias at
- * another mount, or if the user may be in groups that no login has reported.
- */
-static bool restricts(struct request *req, const struct review *review, const struct acl *acl)
-{
-    bool knows_others =
-        review->lookup->result == GROUPS_WAIVED && json_array_size(json_list_at(review->entity, "aliases")) <= 1;
-    bool does = !knows_others && acl_denies(acl);
-    for (size_t i = 0; !does && i < review->n_others; i++)
-        does = acl_restricts(req, acl, review->others[i]);
-    return does;
-}
-
-static int check_policy(struct request *req, const struct review *review, const char *policy, const char *group)
-{
-    const char *gap = review->lookup->gap != NULL ? review->lookup->gap : "the role has no groups_claim";
-    struct acl *acl;
-    int rc = policy_literal_acl(req, policy, &acl);
-    if (rc != OK)
-        return rc;
-    if (restricts(req, review, acl))
-        rc = groups_unknown(
-            req, arena_printf(
-                     &req->arena,
-                     "%s, and without the group \"%.128s\" a member would lose the restrictions of policy \"%.128s\"",
-                     gap, group, policy));
-    acl_unref(acl);
-    return rc == OK ? request_in_time(req) : rc;
-}
-
-static int check_policies(struct request *req, struct review *review)
-{
-    const char *policy;
-    const json_t *group;
-    int rc = load_others(req, review);
-    json_object_foreach(review->missing, policy, group)
-        rc = rc == OK ? check_policy(req, review, policy, json_string_value(group)) : rc;
-    while (review->n_others > 0)
-        acl_unref(review->others[--review->n_others]);
-    return rc;
+    json_object_clear(review->missing);
+    int rc = note_external_groups(req, review);
+    if (rc == OK)
+        rc = note_mapped_groups(req, review);
+    return rc == OK ? check_missing(req, review, false) : rc;
 }
 
 static int review_groups(struct request *req, const json_t *entity, const json_t *policies,
@@ -242,8 +249,8 @@ static int review_groups(struct request *req, const json_t *entity, const json_t
                             .kept = owned(req, json_array()),
                             .missing = owned(req, json_object())};
     json_array_append_new(review.own, json_string("default"));
-    int rc = find_missing(req, &review);
-    return rc == OK && json_object_size(review.missing) > 0 ? check_policies(req, &review) : rc;
+    int rc = check_left_groups(req, &review);
+    return rc == OK && lookup->result == GROUPS_INCOMPLETE ? check_possible_groups(req, &review) : rc;
 }
 
 int groups_check_missing(struct request *req, const char *alias, const json_t *policies, struct group_lookup *lookup)

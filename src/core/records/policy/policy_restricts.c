@@ -5,6 +5,7 @@
 
 #include "base/json.h"
 #include "core/engine/request.h"
+#include "core/engine/router.h"
 #include "core/records/policy/policy_sample.h"
 
 /* A rule without capabilities denies too, because it wins over wider rules. */
@@ -48,17 +49,43 @@ static bool limits_requests(const struct rule_limits *limits)
     return n_parameters > 0 || limits->min_wrap_s != 0 || limits->max_wrap_s != 0;
 }
 
-/* Whether the rule takes something away from what another policy grants: only the most specific rule applies. */
-static bool rule_narrows(struct request *req, const struct acl_rule *rule, const struct acl *other)
+static bool may_need_sudo(struct request *req, const char *path)
+{
+    struct acl_place mount;
+    if (acl_place_find(req, path, &mount) != OK || mount.routes == NULL)
+        return true;
+    for (const struct route *route = mount.routes; route->path != NULL; route++)
+        if (route->flags & ROUTE_SUDO)
+            return true;
+    return false;
+}
+
+/* The rule's capabilities, and those that would give no further access on its paths. */
+static unsigned covered_by(struct request *req, const struct acl_rule *rule, const char *path)
+{
+    unsigned covered = rule->capabilities;
+    if ((covered & CAP_READ) && (covered & CAP_UPDATE))
+        covered |= CAP_PATCH;
+    if ((covered & CAP_LIST) && rule->pattern.is_prefix)
+        covered |= CAP_SCAN;
+    if ((covered & CAP_READ) && (covered & CAP_SCAN))
+        covered |= CAP_SUBSCRIBE;
+    return may_need_sudo(req, path) ? covered : covered | CAP_SUDO;
+}
+
+/* Returns the grant that the rule takes something away from, or NULL: only the most specific rule applies. */
+static const char *narrowed_by(struct request *req, const struct acl_rule *rule, const struct acl *other)
 {
     const char *path = sample_of_rule(&req->arena, &rule->pattern);
     const struct acl_rule *grant = matcher_find(&other->matcher, path, false);
     if (grant == NULL || (grant->capabilities & CAP_DENY) != 0)
-        return false;
-    if (strcmp(sample_of_rule(&req->arena, &grant->pattern), path) == 0) /* the two are merged */
-        return limits_requests(&rule->limits);
-    return matcher_better(grant, rule) == rule &&
-           ((grant->capabilities & ~rule->capabilities) != 0 || limits_requests(&rule->limits));
+        return NULL;
+    const char *granted = sample_of_rule(&req->arena, &grant->pattern);
+    if (strcmp(granted, path) == 0) /* the two are merged */
+        return limits_requests(&rule->limits) ? granted : NULL;
+    bool narrows = matcher_better(grant, rule) == rule &&
+                   (limits_requests(&rule->limits) || (grant->capabilities & ~covered_by(req, rule, path)) != 0);
+    return narrows ? granted : NULL;
 }
 
 int policy_literal_acl(struct request *req, const char *name, struct acl **ret_acl)
@@ -72,12 +99,17 @@ int policy_literal_acl(struct request *req, const char *name, struct acl **ret_a
     return OK;
 }
 
-bool acl_denies(const struct acl *acl)
+static struct restriction restriction_by(struct request *req, const struct acl_rule *rule, const char *narrowed)
+{
+    return (struct restriction){sample_of_rule(&req->arena, &rule->pattern), narrowed};
+}
+
+struct restriction acl_denial(struct request *req, const struct acl *acl)
 {
     for (size_t i = 0; i < acl->n_rules; i++)
         if (rule_denies(&acl->rules[i]))
-            return true;
-    return acl->guards.n > 0;
+            return restriction_by(req, &acl->rules[i], NULL);
+    return acl->guards.n > 0 ? restriction_by(req, acl->guards.readings[0].written, NULL) : (struct restriction){0};
 }
 
 /* A guard also holds on the second paths of its mount. If the mount cannot be read, it may hold anywhere. */
@@ -96,14 +128,16 @@ static bool guard_restricts(struct request *req, const struct acl_rule *reading,
     return restricts;
 }
 
-bool acl_restricts(struct request *req, const struct acl *acl, const struct acl *other)
+struct restriction acl_restriction(struct request *req, const struct acl *acl, const struct acl *other)
 {
     for (size_t i = 0; i < acl->guards.n; i++)
         if (guard_restricts(req, &acl->guards.readings[i], other))
-            return true;
-    for (const struct acl_rule *rule = acl->rules; rule < acl->rules + acl->n_rules; rule++)
-        if (rule_denies(rule) ? may_grant(req, other, sample_of_rule(&req->arena, &rule->pattern))
-                              : rule_narrows(req, rule, other))
-            return true;
-    return false;
+            return restriction_by(req, acl->guards.readings[i].written, NULL);
+    for (const struct acl_rule *rule = acl->rules; rule < acl->rules + acl->n_rules; rule++) {
+        const char *narrowed = rule_denies(rule) ? NULL : narrowed_by(req, rule, other);
+        if (narrowed != NULL ||
+            (rule_denies(rule) && may_grant(req, other, sample_of_rule(&req->arena, &rule->pattern))))
+            return restriction_by(req, rule, narrowed);
+    }
+    return (struct restriction){0};
 }

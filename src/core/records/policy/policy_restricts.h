@@ -7,9 +7,16 @@
 
 /* The ACL of one stored policy, whose templates stay as literal text. */
 int policy_literal_acl(struct request *req, const char *name, struct acl **ret_acl) MUST_CHECK;
-/* Whether it has a denial or a control group. */
-bool acl_denies(const struct acl *acl);
-/* Whether a denial, control group or narrower rule of it may limit what `other` grants. */
-bool acl_restricts(struct request *req, const struct acl *acl, const struct acl *other);
+
+/* Paths of rules, valid as long as the request and the ACLs. */
+struct restriction {
+    const char *rule;     /* NULL if nothing restricts */
+    const char *narrowed; /* the wider rule; NULL if `rule` is a denial or has a control group */
+};
+
+/* Finds a denial or a control group. */
+struct restriction acl_denial(struct request *req, const struct acl *acl);
+/* Finds a denial, control group or narrower rule that may limit what `other` grants. */
+struct restriction acl_restriction(struct request *req, const struct acl *acl, const struct acl *other);
 
 #endif

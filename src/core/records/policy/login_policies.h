@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* login_policies.h — the policies that auth methods have stored for logins, and which of them an entity can get. */
+#ifndef COFFER_CORE_POLICY_LOGIN_POLICIES_H
+#define COFFER_CORE_POLICY_LOGIN_POLICIES_H
+
+#include "core/engine/request.h"
+
+/* Sets, for each group that req->mount itself maps to policies: its name → those policies. */
+int login_policies_of_groups(struct request *req, json_t *groups) MUST_CHECK;
+/*
+ * Appends the policies that a login with any alias of the entity can get: those of every role that is not for another
+ * alias. A plugin's roles are unknown.
+ */
+int login_policies_of_entity(struct request *req, const json_t *entity, json_t *names) MUST_CHECK;
+/* Appends the allowed policies of the token roles that a holder of `names` may use. */
+int login_policies_of_children(struct request *req, json_t *names) MUST_CHECK;
+
+#endif
