@@ -16,6 +16,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
 from lib import conda, settings
+from lib.approvals import Office
 from lib.client import Client
 from lib.databases import PASSWORD, MariaDB, PostgreSQL
 from lib.moto import Moto
@@ -181,6 +182,16 @@ def test_the_namespaces_of_a_team_are_made_with_all_that_is_in_them_and_removed(
 
 
 @pytest.mark.needs_root
+def test_a_token_with_a_policy_of_its_creators_group_is_not_replaced(tofu_in: Callable[..., Tofu], server: Node) -> None:
+    office, tofu = Office(server.root), tofu_in("token")
+    office.set_policy("app", 'path "auth/token/*" { capabilities = ["update"] }')
+    tofu.env["VAULT_TOKEN"] = office.person("ann", groups="staff").client.token
+    server.root.write("identity/group/name/staff", policies="app").ok()
+    (tofu.folder / "main.tf").write_text('resource "vault_token" "app" {\n  policies = ["app"]\n  ttl = "1h"\n}\n')
+    tofu.apply()
+    tofu.expect_no_change()
+
+
 def test_a_mount_serves_while_its_plugin_is_upgraded_and_pinned(tofu_in: Callable[..., Tofu], nodes, tmp_path: pathlib.Path) -> None:
     file = install_read_only("probe", tmp_path / "installed/probe")
     node = nodes.node(config_extra=f'plugin_directory = "{file.parent}"\n', launcher=WITHOUT_OVERRIDE)
