@@ -148,14 +148,27 @@ static bool inherits_everything(struct request *req, const struct token *creator
            (order->entity_scope == creator->entity_scope || json_equal(order->entity_scope, creator->entity_scope));
 }
 
-static int compare_with_creator(struct request *req, struct token *creator, const struct token_order *order)
+struct creator {
+    struct token *token;
+    bool is_ceiling; /* judge it by the ACL that has all policies of its entity */
+};
+
+static int creator_acl(struct request *req, struct creator creator, const char *path, struct acl **ret_acl)
+{
+    int rc = policy_acl(req, creator.token, path, ret_acl);
+    if (rc == OK && creator.is_ceiling)
+        *ret_acl = acl_with_entity(*ret_acl);
+    return rc;
+}
+
+static int compare_with_creator(struct request *req, struct creator creator, const struct token_order *order)
 {
     struct token_acls acls = {.approvers_satisfy = hold_approvers_satisfy};
-    if (inherits_everything(req, creator, order))
+    if (inherits_everything(req, creator.token, order))
         return OK;
     int rc = request_takes_time(req);
     if (rc == OK)
-        rc = policy_acl(req, creator, NULL, &acls.creator);
+        rc = creator_acl(req, creator, NULL, &acls.creator);
     if (rc == OK)
         rc = simulate(req, order, order->policies, &acls.created);
     if (rc == OK && !order->is_batch && order->num_uses == 0) /* the others cannot create tokens */
@@ -169,10 +182,10 @@ static int compare_with_creator(struct request *req, struct token *creator, cons
 }
 
 /* A scoped token can do no more than it could without its scope, so it is enough that either keeps the approvals. */
-static int check_creator(struct request *req, struct token *creator, const struct token_order *order)
+static int check_creator(struct request *req, struct creator creator, const struct token_order *order)
 {
     struct acl *acl = NULL;
-    int rc = policy_acl(req, creator, request_whole_path(req, req->path), &acl);
+    int rc = creator_acl(req, creator, request_whole_path(req, req->path), &acl);
     bool is_controlled = rc == OK && acl_has_control_group(acl);
     acl_unref(acl);
     if (!is_controlled || (rc = compare_with_creator(req, creator, order)) != ERR_DENIED || order->entity_scope == NULL)
@@ -190,6 +203,6 @@ int token_check_escape(struct request *req, const struct token_order *order)
         return OK;
     struct token unscoped = *req->token; /* has the control groups of the creator's ceiling */
     unscoped.entity_scope = NULL;
-    int rc = check_creator(req, req->token, order);
-    return rc == OK && req->token->has_ceiling ? check_creator(req, &unscoped, order) : rc;
+    int rc = check_creator(req, (struct creator){req->token, false}, order);
+    return rc == OK && req->token->has_ceiling ? check_creator(req, (struct creator){&unscoped, true}, order) : rc;
 }

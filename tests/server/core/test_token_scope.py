@@ -12,7 +12,7 @@ from lib.approvals import Office, controlled, factor, held
 from lib.client import Client
 from lib.events import Subscriber, subscribe_rule
 from lib.node import Node
-from lib.tenants import administrator
+from lib.tenants import administrator, below
 
 pytestmark = pytest.mark.coffer_only
 
@@ -216,6 +216,48 @@ def test_a_child_cannot_shed_the_entitys_control_group_through_an_orphan(team: T
     child.write("auth/token/create-orphan", policies=["app"]).refused(403, "you need approval")
     child.write("auth/token/create-orphan").refused(403, "you need approval")
     held(create(child, policies=["app"]).read("kv/app/key"))
+
+
+def child_below(team: Team, **fields: Any) -> Client:
+    """Ann's child in the namespace "sub", whose own policy reads every secret there."""
+    team.admin.write("sys/namespaces/sub").ok(200)
+    inside = below(team.admin, "sub")
+    inside.write("sys/mounts/kv", type="kv").ok()
+    for path in SECRETS:
+        inside.write(f"kv/{path}", value=path).ok()
+    inside.write("sys/policies/acl/limit", policy=rule("kv/*") + CREATE).ok()  # named like the group's policy
+    team.office.set_policy("creator", rule("sub/auth/token/create*", "update sudo"))
+    return create(below(team.ann.client, "sub"), policies=["limit"], **fields)
+
+
+@pytest.mark.parametrize("kind", ["service", "batch"])
+@pytest.mark.parametrize("limit", [rule("sub/kv/prod/*", "deny"), rule("sub/kv/prod/*", "list"), rule("sub/kv/prod/+", "deny"),
+                                   rule("sub/kv/{{identity.entity.metadata.barred}}/*", "deny")])
+def test_what_restricts_the_entity_restricts_its_child_in_a_namespace_below(team: Team, limit: str, kind: str) -> None:
+    team.admin.write("identity/entity/name/ann", metadata={"barred": "prod"}).ok()
+    child = child_below(team, type=kind)
+    assert reads(child) == SECRETS
+    team.restrict(limit)
+    assert reads(child) == APP
+    assert "read" not in child.write("sys/capabilities-self", paths=["kv/prod/db"]).ok(200).data["capabilities"]
+    team.restrict(rule("sub/sys/mounts"))
+    assert reads(child) == SECRETS
+    child.read("sys/mounts").refused(403)
+
+
+def test_a_denial_reaches_the_descendants_in_a_namespace_below_but_no_orphan(team: Team) -> None:
+    team.restrict(rule("sub/kv/prod/*", "deny"))
+    child = child_below(team)
+    assert reads(create(child)) == reads(create(child, policies=["limit"])) == APP
+    assert reads(create(below(team.ann.client, "sub"), "create-orphan", policies=["limit"])) == SECRETS
+
+
+def test_a_child_in_a_namespace_below_cannot_shed_the_entitys_control_group(team: Team) -> None:
+    child = child_below(team)
+    team.restrict(controlled("sub/kv/app/key"))
+    held(child.read("kv/app/key"))
+    held(create(child).read("kv/app/key"))
+    child.write("auth/token/create-orphan").refused(403, "you need approval")
 
 
 def test_a_creator_under_a_control_group_may_drop_it_together_with_the_grant(team: Team) -> None:

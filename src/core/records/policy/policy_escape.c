@@ -40,6 +40,16 @@ bool acl_has_control_group(const struct acl *acl)
     return false;
 }
 
+struct acl *acl_with_entity(struct acl *acl)
+{
+    struct acl *ceiling = acl;
+    while (ceiling->original != NULL)
+        ceiling = ceiling->ceiling;
+    acl_ref(ceiling);
+    acl_unref(acl);
+    return ceiling;
+}
+
 /* Includes what a denial in another policy cancels, because a child token can drop that policy. */
 static unsigned granted_by_any_policy(const struct acl_rule *rule)
 {

@@ -6,6 +6,8 @@
 #include "core/records/policy/policy.h"
 
 bool acl_has_control_group(const struct acl *acl);
+/* The ceiling that has all policies of a token's entity, or the ACL itself if it has them. Takes over the reference. */
+struct acl *acl_with_entity(struct acl *acl);
 /* Whether any rule that matches the path grants the capability, even if another rule wins. */
 bool acl_some_rule_grants(const struct acl *acl, const char *path, unsigned capability);
 /* The same for any path that begins with the prefix, and for any of the capabilities. */

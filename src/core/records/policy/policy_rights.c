@@ -4,6 +4,7 @@
  *
  * A token with an entity_scope gets its grants from its own policies and those in the scope. The ACL that it would have
  * without the scope is its ceiling, so the entity's other policies restrict it just as they restrict its creator.
+ * The policies of an entity from a namespace above grant nothing, so they are only in the ceiling.
  */
 #include <ctype.h>
 #include <stdatomic.h>
@@ -19,6 +20,7 @@
 #include "core/records/identity/origin.h"
 #include "core/engine/template.h"
 #include "core/records/namespace/namespace.h"
+#include "core/records/namespace/namespace_former.h"
 #include "core/records/policy/policy_private.h"
 #include "core/records/policy/salvage_lock.h"
 #include "core/engine/request.h"
@@ -36,6 +38,7 @@
 /* Markers in the key of an ACL. No policy's name has such a length. */
 #define VALUES_FOLLOW   UINT32_MAX
 #define CEILING_FOLLOWS (UINT32_MAX - 1)
+#define FOREIGN_FOLLOWS (UINT32_MAX - 2)
 
 /* A cache entry: a caller's rights, and the records that they were derived from (`basis`). */
 struct rights {
@@ -153,12 +156,67 @@ static struct acl *cached_acl(struct request *req, struct token *token, const st
     return acl;
 }
 
+/* An empty key means that an ACL is not cached, and then neither is one that is made from it. */
+static void extend_key(struct buf *acl_key, uint32_t marker, const struct buf *more)
+{
+    if (acl_key->len == 0 || more->len == 0) {
+        buf_clear(acl_key);
+        return;
+    }
+    buf_put_u32(acl_key, marker);
+    buf_put_block(acl_key, more->data, more->len);
+}
+
+/* The policies of a token's entity if that is of another namespace than the request; otherwise NULL. */
+static int find_foreign_policies(struct request *req, const struct token *token, json_t **ret_names)
+{
+    *ret_names = NULL;
+    if (token->entity_id[0] == '\0' || namespace_owns_name(req, token->entity_id))
+        return OK;
+    const struct namespace *was = namespace_visit_of(req, namespace_current_name(req, token->entity_id));
+    int rc = holder_policies(req, token->entity_id, ret_names);
+    namespace_visit(req, was);
+    return rc;
+}
+
+/* Takes over both references. */
+static struct acl *joined(struct request *req, struct acl *a, struct acl *b)
+{
+    struct policy **policies = arena_alloc(&req->arena, (a->n_policies + b->n_policies + 1) * sizeof(struct policy *));
+    for (size_t i = 0; i < a->n_policies + b->n_policies; i++)
+        policies[i] = i < a->n_policies ? a->policies[i] : b->policies[i - a->n_policies];
+    struct acl *both = acl_new_at(policies, a->n_policies + b->n_policies, request_time_ns(req));
+    acl_unref(a);
+    acl_unref(b);
+    return both;
+}
+
+int rights_add_foreign(struct request *req, const struct token *token, struct buf *acl_key, struct acl **acl)
+{
+    struct buf key = BUF_INIT;
+    struct acl *foreign;
+    json_t *names;
+    int rc = find_foreign_policies(req, token, &names);
+    if (rc != OK || names == NULL)
+        return rc;
+    const struct namespace *was = namespace_visit_of(req, namespace_current_name(req, token->entity_id));
+    if ((rc = acl_of_names(req, names, &key, &foreign)) == OK)
+        *acl = joined(req, *acl, foreign);
+    namespace_visit(req, was);
+    if (acl_key != NULL)
+        extend_key(acl_key, FOREIGN_FOLLOWS, &key);
+    buf_close(&key);
+    return rc;
+}
+
 static int make_acl(struct request *req, struct token *token, struct buf *acl_key, struct acl **ret_acl)
 {
-    json_t *of_entity;
+    json_t *of_entity, *foreign = NULL;
     int rc = holder_rights(req, token->entity_id, &of_entity);
+    if (rc == OK)
+        rc = find_foreign_policies(req, token, &foreign);
     token->identity_policies = token_scoped_policies(req, token->entity_scope, of_entity);
-    token->has_ceiling = json_array_size(token->identity_policies) < json_array_size(of_entity);
+    token->has_ceiling = foreign != NULL || json_array_size(token->identity_policies) < json_array_size(of_entity);
     if (rc == OK)
         rc = origin_check(req, token->record);
     if (rc != OK)
@@ -170,23 +228,24 @@ static int make_acl(struct request *req, struct token *token, struct buf *acl_ke
     return OK;
 }
 
-/* Puts *acl under the ACL of the token without its scope, and caches the two as one. Releases it after an error. */
+/* Puts *acl under the ACL with all policies of the entity, and caches the two as one. Releases it after an error. */
 static int add_ceiling(struct request *req, const struct token *token, struct buf *acl_key, struct acl **acl)
 {
     struct token unscoped = *token;
     struct buf key = BUF_INIT;
-    struct acl *ceiling;
+    struct acl *ceiling = NULL;
     unscoped.entity_scope = NULL;
     int rc = make_acl(req, &unscoped, &key, &ceiling);
-    if (rc != OK)
-        acl_unref(*acl);
-    *acl = rc == OK ? acl_under(*acl, ceiling) : NULL;
-    if (rc == OK && key.len > 0 && acl_key->len > 0) {
-        buf_put_u32(acl_key, CEILING_FOLLOWS);
-        buf_put_block(acl_key, key.data, key.len);
+    if (rc == OK)
+        rc = rights_add_foreign(req, token, &key, &ceiling);
+    if (rc == OK) {
+        *acl = acl_under(*acl, ceiling);
+        extend_key(acl_key, CEILING_FOLLOWS, &key);
         acl_keep(acl_key, *acl);
     } else {
-        buf_clear(acl_key);
+        acl_unref(*acl);
+        acl_unref(ceiling);
+        *acl = NULL;
     }
     buf_close(&key);
     return rc;

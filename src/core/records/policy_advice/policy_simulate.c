@@ -68,12 +68,14 @@ static int fill_templates(struct request *req, const struct principal *principal
 }
 
 static int simulate_at_home(struct request *req, struct principal *principal, struct policy_drafts drafts,
-                            const char *path, struct acl **ret_acl)
+                            const char *path, bool is_ceiling, struct acl **ret_acl)
 {
     struct acl *acl = NULL;
     int rc = rights_unfilled(req, &principal->token, &acl);
     if (rc == OK && drafts.n > 0 && !acl->is_root)
         acl = with_drafts(req, &principal->token, drafts, acl);
+    if (rc == OK && is_ceiling)
+        rc = rights_add_foreign(req, &principal->token, NULL, &acl);
     if (rc == OK && acl_wants_values(acl, path))
         rc = fill_templates(req, principal, &acl);
     if (rc == OK)
@@ -90,9 +92,9 @@ int policy_simulate(struct request *req, struct principal *principal, struct pol
     struct principal unscoped = *principal;
     struct acl *acl = NULL, *ceiling = NULL;
     unscoped.token.entity_scope = NULL;
-    int rc = simulate_at_home(req, principal, drafts, path, &acl);
+    int rc = simulate_at_home(req, principal, drafts, path, false, &acl);
     if (rc == OK && principal->token.has_ceiling)
-        rc = simulate_at_home(req, &unscoped, drafts, path, &ceiling);
+        rc = simulate_at_home(req, &unscoped, drafts, path, true, &ceiling);
     namespace_visit(req, was);
     if (rc == OK)
         *ret_acl = ceiling != NULL ? acl_under(acl, ceiling) : acl;
