@@ -104,12 +104,12 @@ class Token:
     def winner(self, path: str) -> Rule | None:
         return max(self.matching(path), key=Rule.rank, default=None)
 
-    def level_on(self, path: str, operation: str) -> int:
-        """Sentence 3. A narrower grant inside the guard is still an exception to it."""
+    def deciding(self, path: str, operation: str) -> list[Rule]:
+        """The winner, and by sentence 3 the guards that beat it. A narrower grant inside a guard is still an exception to it."""
         winner = self.winner(path)
         beating = [guard for guard in self.guards if guard.pattern.fits(path) and (not winner or may_beat(guard, winner))
                    and not any(rule.grants(operation) and rule.is_inside(guard) and rule.rank() > guard.rank() for rule in self.matching(path))]
-        return min((rule.level(operation) for rule in [*beating, *filter(None, [winner])]), default=FREE)
+        return [*beating, *filter(None, [winner])]
 
     def is_carved_out(self, grant: Rule, path: str, first_operation: str) -> bool:
         """Sentence 1 for guards."""
@@ -133,7 +133,7 @@ class Token:
         grant = self.winner(route.format(name))
         if not grant or not grant.grants(operation):
             return REFUSED
-        levels = [self.level_on(route.format(name), operation)]
+        levels = [rule.level(operation) if rule.grants(operation) else REFUSED for rule in self.deciding(route.format(name), operation)]
         for first, first_operation in FIRST_PATHS[route, operation]:
             path = first.format(name)
             is_named = any(guard.pattern.fits(path) and guard.level(first_operation) < FREE and  # sentence 2
@@ -141,7 +141,7 @@ class Token:
             is_own = all(self.has_own_exception(policy, grant, grant.spells(route, name), first, name, first_operation)
                          for policy, given in grant.by_policy.items() if operation in given)
             if is_named or is_own or self.is_carved_out(grant, path, first_operation):
-                levels.append(self.level_on(path, first_operation))
+                levels += [rule.level(first_operation) for rule in self.deciding(path, first_operation)]
         return min(levels)
 
 

@@ -63,6 +63,7 @@ REFUSED = [
     ([LAYOUT + deny("secret/*/prod/*")], "list secret/metadata/prod/", "secret/*/prod/*"),
     ([rule("identity/*") + deny("identity/entity/name/ann")], "update identity/entity/merge", "identity/entity/name/ann"),
     ([LAYOUT + READ_ONLY], "delete secret/metadata/prod/db", "secret/data/prod/*"),
+    ([rule("secret/data/*", "read") + LAYOUT + READ_ONLY], "delete secret/metadata/prod/db", "secret/data/prod/*"),
     ([rule("secret/data/*") + READ_ONLY + rule("secret/destroy/pr*")], "update secret/destroy/prod/db", "secret/data/prod/*"),
     ([rule("identity/group") + rule("identity/group/name/*") + rule("identity/group/name/admins", "read")], "update identity/group",
      "identity/group/name/admins"),

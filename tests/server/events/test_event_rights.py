@@ -41,6 +41,15 @@ def as_hcl(rules: list[Rule]) -> str:
         for path, capabilities, types in rules)
 
 
+def denials_below_data(policies: list[list[tuple[str, list[str]]]], path: str) -> list[tuple[str, list[str]]]:
+    """A denial of kv/+/NAME is also one of kv/data/NAME, unless the rule that wins on the path lies inside it."""
+    rules, depth = policy_model.merge(policies), path.split("/").index("data")
+    winner = policy_model.deciding(rules, path, denies_bare=True)
+    return [("/".join([*rule.segments[:depth], "data", *rule.segments[depth + 1:]]) + "*" * rule.has_star, ["deny"]) for rule, given in rules
+            if winner and "deny" in given and rule.segments[depth:depth + 1] == ["+"] and set(rule.segments[depth:]) - {"+", ""} and
+            not policy_model.is_inside(winner[0], rule)]
+
+
 @dataclasses.dataclass
 class Listener:
     name: str
@@ -58,7 +67,7 @@ class Listener:
         """The policy model merges the capabilities of rules, so event types are passed to it as extra capabilities."""
         policies = [policy_model.whole([(rule, capabilities + [f"type {one}" for one in types]) for rule, capabilities, types in policy],
                                        self.namespace) for policy in self.policies]
-        words = policy_model.capabilities(policies, path)
+        words = policy_model.capabilities([*policies, denials_below_data(policies, path)], path)
         return "subscribe" in words and any(fnmatch.fnmatchcase(f"type {kind}", word) for word in words if word.startswith("type "))
 
     def expects(self, changes: list[Change]) -> list[tuple[str, str]]:

@@ -178,8 +178,10 @@ static bool guard_travels(const struct acl_rule *reading, void *arg)
 static bool is_carved_out_of(const struct acl_rule *wider, void *arg)
 {
     const struct comparison *comparison = arg;
-    const struct grant *own = rule_grant_of(wider, comparison->policy);
-    return own != NULL && (own->capabilities & comparison->job) && matcher_better(wider, comparison->narrower) != wider;
+    for (const struct grant *grant = wider->grants; grant < wider->grants + wider->n_grants; grant++)
+        if ((grant->capabilities & comparison->job) && strcmp(grant->policy, comparison->policy) == 0)
+            return matcher_better(wider, comparison->narrower) != wider;
+    return false;
 }
 
 /* A rule that lets its holder list a folder, such as identity/group, is not about what is in the folder. */
@@ -196,7 +198,7 @@ static bool is_own_exception(const struct acl_rule *rule, void *arg)
     struct comparison *comparison = arg;
     const struct inquiry *first = &comparison->first;
     const struct acl_rule *grant = comparison->grant;
-    if (rule->is_usual || (rule->capabilities & comparison->job) || rule_grant_of(rule, comparison->policy) == NULL ||
+    if (rule->is_usual || (rule->capabilities & comparison->job) || !rule_is_from(rule, comparison->policy) ||
         is_for_listing(comparison, rule))
         return false;
     if ((grant->capabilities & comparison->job) && grant_reaches_first_path(comparison))

@@ -320,12 +320,12 @@ bool pattern_contains(const struct rule_pattern *outer, const struct rule_patter
     return (outer->is_prefix || !inner->is_prefix) && fits(outer, inner->text, inner->len);
 }
 
-const struct grant *rule_grant_of(const struct acl_rule *rule, const char *policy)
+bool rule_is_from(const struct acl_rule *rule, const char *policy)
 {
     for (size_t i = 0; i < rule->n_grants; i++)
         if (strcmp(rule->grants[i].policy, policy) == 0)
-            return &rule->grants[i];
-    return NULL;
+            return true;
+    return false;
 }
 
 /* A power of two that leaves a hash table at least half empty; 0 for no entries. */

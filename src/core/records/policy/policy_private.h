@@ -141,8 +141,8 @@ static inline bool rule_is_guard(const struct acl_rule *rule)
     return rule->capabilities == CAP_DENY || rule->limits.controlled != 0;
 }
 
-/* What one policy has in the rule, or NULL. */
-const struct grant *rule_grant_of(const struct acl_rule *rule, const char *policy);
+/* Whether the policy is one of those that have a rule for this pattern. */
+bool rule_is_from(const struct acl_rule *rule, const char *policy);
 
 /* What a rule says to a request that needs one of these capabilities. */
 static inline enum acl_reason rule_reason(const struct acl_rule *rule, unsigned capabilities)

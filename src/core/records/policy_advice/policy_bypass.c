@@ -27,10 +27,7 @@ const struct acl_rule *linter_winner(struct linter *linter, const char *sample, 
 
 bool linter_is_default(const struct linter *linter, const struct acl_rule *rule)
 {
-    for (size_t i = 0; i < rule->n_grants; i++)
-        if (strcmp(rule->grants[i].policy, linter->search->policy->name) == 0)
-            return false;
-    return true;
+    return !rule_is_from(rule, linter->search->policy->name);
 }
 
 void linter_warn(struct linter *linter, const char *fmt, ...)

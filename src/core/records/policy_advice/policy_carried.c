@@ -62,7 +62,7 @@ static void try_pattern(struct search *search, const struct rule_pattern *patter
 
 static bool is_asked_for(const struct acl_rule *rule, const char *policy)
 {
-    return policy == NULL || rule_grant_of(rule, policy) != NULL;
+    return policy == NULL || rule_is_from(rule, policy);
 }
 
 void acl_visit_carried(const struct acl *acl, const char *policy, const struct acl_place *mounts, size_t n_mounts,

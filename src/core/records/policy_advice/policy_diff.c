@@ -135,7 +135,7 @@ static int compare_rules(struct request *req, struct comparison *comparison, con
     for (size_t i = 0; i < acl->n_rules && (rc = request_in_time(req)) == OK; i++) {
         const struct rule_pattern *pattern = &acl->rules[i].pattern;
         compare_sample(comparison, sample_of_rule(&comparison->arena, pattern), pattern->is_prefix);
-        if (pattern->kind != RULE_EXACT && rule_grant_of(&acl->rules[i], name) != NULL)
+        if (pattern->kind != RULE_EXACT && rule_is_from(&acl->rules[i], name))
             compare_overlaps(comparison, acl, pattern);
     }
     if (rc == OK)
