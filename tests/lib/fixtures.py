@@ -283,3 +283,9 @@ def policy_token(server, unique):
         return server.client(answer.auth["client_token"])
     return make
 
+
+
+@pytest.fixture
+def same_namespace_rules(monkeypatch: pytest.MonkeyPatch) -> None:
+    """For sites of two releases, which report it if their rules differ: the previous release cannot be told to lend loopback."""
+    monkeypatch.setattr(Coffer, "lends_loopback", False)

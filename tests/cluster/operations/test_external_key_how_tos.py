@@ -33,7 +33,9 @@ def resolver(tmp_path: pathlib.Path) -> Iterator[str]:
 
 
 def config_of(page: pathlib.Path) -> str:
-    return CONFIG + "".join(block["text"] for _, block in blocks_of(page) if block["language"] == "hcl")
+    """The stand-in for KMS is on loopback."""
+    stanzas = "".join(block["text"] for _, block in blocks_of(page) if block["language"] == "hcl")
+    return CONFIG + stanzas.replace("lend = [", 'lend = ["loopback", ')
 
 
 def type_in(examples: list[Example], folder: pathlib.Path, env: dict[str, str]) -> None:

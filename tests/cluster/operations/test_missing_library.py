@@ -14,7 +14,7 @@ from lib.process import wait_for
 
 pytestmark = pytest.mark.coffer_only
 
-SONAMES = ("libpq.so.5", "libmariadb.so.3", "liboath.so.0", "libldap.so.2", "libldap-2.5.so.0", "libldap_r-2.4.so.2")
+SONAMES = ("libpq.so.5", "libmariadb.so.3", "liboath.so.0")  # not libldap, which Debian's libcurl needs
 
 
 def hide_libraries(folder: pathlib.Path, sonames: tuple[str, ...]) -> dict[str, str]:
@@ -80,11 +80,10 @@ def test_each_kind_of_mount_needs_its_own_library_until_it_is_disabled(nodes: _N
     root.delete("sys/mounts/database").ok(204)
     add_connection(root, "mysql", "a:b@tcp(127.0.0.1:1)/")
     expect("libmariadb")
-    root.write("sys/auth/ldap", type="ldap").ok(204)
     root.write("sys/mounts/totp", type="totp").ok(204)
-    expect("libmariadb", "libldap", "liboath")
+    expect("libmariadb", "liboath")
     assert autopilot(root)["healthy"]
-    for path in ("mounts/database", "auth/ldap", "mounts/totp"):
+    for path in ("mounts/database", "mounts/totp"):
         root.delete(f"sys/{path}").ok(204)
     expect()
     assert leader.is_leader() and leader.process.text().count("cannot serve all mounts") == elections

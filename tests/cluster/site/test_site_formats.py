@@ -10,7 +10,7 @@ from lib.production import token_with_policy
 from lib.site_commands import new_site, run, wait_ready
 from lib.sites import DR, Site
 
-pytestmark = pytest.mark.coffer_only
+pytestmark = [pytest.mark.coffer_only, pytest.mark.usefixtures("same_namespace_rules")]
 
 SWITCH_RIGHTS = {f"{DR}/*": ["update", "sudo"], "sys/capabilities-self": ["update"], "auth/token/lookup-self": ["read"]}
 

@@ -10,7 +10,7 @@ from lib.site_commands import run, wait_ready
 from lib.site_readiness import appears
 from lib.wired_sites import WiredSite, cut, heal, wired_sites
 
-pytestmark = pytest.mark.coffer_only
+pytestmark = [pytest.mark.coffer_only, pytest.mark.usefixtures("same_namespace_rules")]
 
 
 def pair(nodes: Any, older: str, **options: Any) -> tuple[WiredSite, WiredSite]:
