@@ -94,14 +94,12 @@ int pki_role_read(struct request *req)
     return rc;
 }
 
-/* Whether the request sends back all of a role whose permit nobody chose, as an editor does to change something else.
- */
-static bool repeats_unchosen_permit(struct request *req)
+/* Whether the request sends back a whole role whose permit nobody chose, as an editor does to change another field. */
+static bool repeats_unchosen_permit(struct request *req, json_t *stored)
 {
     const char *name;
-    json_t *stored, *value;
-    if (pki_role_load(req, capture(req, "name"), &stored) != OK || !pki_role_cuts_not_after(stored) ||
-        strcmp(json_str(stored, "not_after_bound", ""), "permit") != 0)
+    json_t *value;
+    if (!pki_role_cuts_not_after(stored) || !json_str_is(stored, "not_after_bound", "permit"))
         return false;
     json_object_foreach(stored, name, value) {
         if (json_object_get(request_data(req), name) == NULL)
@@ -111,27 +109,28 @@ static bool repeats_unchosen_permit(struct request *req)
 }
 
 /* Terraform cannot send not_after_bound, so a chosen permit survives a write that replaces the role. */
-static void keep_chosen_permit(struct request *req, json_t *role)
+static bool chooses_permit(struct request *req, json_t *stored)
 {
-    json_t *stored;
-    if (pki_role_load(req, capture(req, "name"), &stored) == OK && json_flag(stored, ROLE_CHOSE_PERMIT, false) &&
-        json_str_is(stored, "not_after_bound", "permit"))
-        json_object_update_new(role, json_pack("{s:s, s:b}", "not_after_bound", "permit", ROLE_CHOSE_PERMIT, true));
+    const char *given = field_str(req, "not_after_bound", NULL);
+    if (given == NULL)
+        return json_str_is(stored, "not_after_bound", "permit") && json_flag(stored, ROLE_CHOSE_PERMIT, false);
+    return strcmp(given, "permit") == 0 && !repeats_unchosen_permit(req, stored);
 }
 
 /* Version 2.6 would issue nothing with max-ttl, so until format 9 the default is stored as it was there. */
 static int take_not_after_bound(struct request *req, json_t *role)
 {
-    const char *given = field_str(req, "not_after_bound", NULL);
-    if (given != NULL)
-        json_object_del(role, ROLE_CHOSE_PERMIT);
-    else
-        keep_chosen_permit(req, role);
-    if (given != NULL && strcmp(given, "max-ttl") == 0)
+    json_t *stored = NULL;
+    int rc = pki_role_load(req, capture(req, "name"), &stored);
+    if (rc != OK && rc != ERR_NOTFOUND)
+        return rc;
+    bool is_permit = chooses_permit(req, stored);
+    json_object_del(role, ROLE_CHOSE_PERMIT);
+    if (strcmp(field_str(req, "not_after_bound", ""), "max-ttl") == 0)
         return request_require_format(req, FORMAT_2_7, "not_after_bound=max-ttl");
-    if (given != NULL && strcmp(given, "permit") == 0 && !repeats_unchosen_permit(req))
-        json_object_set_new(role, ROLE_CHOSE_PERMIT, json_true());
-    if (pki_role_cuts_not_after(role))
+    if (is_permit)
+        json_object_update_new(role, json_pack("{s:s, s:b}", "not_after_bound", "permit", ROLE_CHOSE_PERMIT, true));
+    else if (pki_role_cuts_not_after(role))
         json_object_set_new(role, "not_after_bound",
                             json_string(request_format(req) >= FORMAT_2_7 ? "max-ttl" : "permit"));
     return OK;
