@@ -340,6 +340,7 @@ class Validity(Pki):
                            if isinstance(body.get(field), int)}
 
         lifetimes.tune(self, self.path, mount)
+        self.root.delete(f"{self.path}/roles/r").ok()  # a write would keep the permit of the case before
         subject = {"common_name": "localhost"} if verb == "issue" else {"csr": csr_pem("localhost")}
         certificate = self.certificate(with_dates(role) | {"issuer_ref": issuer}, verb, with_dates(request) | subject)
         end = certificate.not_valid_after_utc.timestamp()
