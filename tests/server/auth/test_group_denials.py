@@ -74,9 +74,16 @@ def admin(root: Client, unique: str) -> Client:
 
 @pytest.mark.parametrize("policy", RESTRICTIONS.values(), ids=RESTRICTIONS)
 def test_a_role_without_groups_claim_lifts_no_restriction(admin: Client, policy: str) -> None:
-    company = Company(admin, policy)
+    company = Company(admin, policy, bound_subject="bob")
     assert not company.bob_reads()
     company.login("plain", groups=["interns"]).refused(400, 'restrictions of policy "of-group"')
+    assert company.is_member() and not company.bob_reads()
+
+
+@pytest.mark.parametrize("kind", ["deny", "no capabilities", "template", "control group"])
+def test_a_denial_counts_against_every_role_that_the_user_may_have_used(admin: Client, kind: str) -> None:
+    company = Company(admin, RESTRICTIONS[kind])
+    company.login("plain").refused(400, 'restrictions of policy "of-group"')
     assert company.is_member() and not company.bob_reads()
 
 
@@ -111,12 +118,12 @@ def without_wide_role(admin: Client, policy: str) -> Company:
     return company
 
 
-@pytest.mark.parametrize("method", ["userpass", "approle", "jwt", "token role"])
+@pytest.mark.parametrize("method", ["userpass", "approle", "jwt"])
 def test_a_login_without_groups_lifts_no_narrower_rule_for_the_entitys_other_tokens(admin: Client, method: str) -> None:
     company = without_wide_role(admin, NARROW)
     if method == "jwt":
         company.mount("other")
-        make_role(admin, "auth/other", "plain", token_policies="staff")
+        make_role(admin, "auth/other", "plain", bound_claims={"sub": "bob"}, token_policies="staff")
         path, login = "login", {"role": "plain", "jwt": signed(KEY, sub="bob")}
     elif method == "approle":
         admin.write("sys/auth/other", type="approle").ok()
@@ -124,15 +131,11 @@ def test_a_login_without_groups_lifts_no_narrower_rule_for_the_entitys_other_tok
         path, login = "login", {"role_id": "bob", "secret_id": admin.write("auth/other/role/job/secret-id").data["secret_id"]}
     else:
         admin.write("sys/auth/other", type="userpass").ok()
-        admin.write("auth/other/users/bob", password="secret", token_policies="staff" if method == "userpass" else "jobs").ok()
-        admin.write("sys/policies/acl/jobs", policy='path "auth/token/create/jobs" { capabilities = ["update"] }').ok()
-        admin.write("auth/token/roles/jobs", allowed_policies="staff").ok()
+        admin.write("auth/other/users/bob", password="secret", token_policies="staff").ok()
         path, login = "login/bob", {"password": "secret"}
     accessor = admin.read("sys/auth/other").ok(200).data["accessor"]
     admin.write("identity/entity-alias", name="bob", mount_accessor=accessor, canonical_id=company.entity).ok()
     company.bob = company.client(company.client().write(f"auth/other/{path}", **login).ok(200).auth["client_token"])
-    if method == "token role":
-        company.bob = company.client(company.bob.write("auth/token/create/jobs").ok(200).auth["client_token"])
     for role, remedy in ("staff", "Have the provider report the user's groups"), ("plain", "Use a role with groups_claim"):
         company.login(role).refused(400, 'without the group "trainees" a member would lose the restrictions of policy "of-group": '
                                          f'its rule "{admin.namespace}/kv/prod" narrows "{admin.namespace}/kv/*" of policy "staff". '
@@ -140,6 +143,28 @@ def test_a_login_without_groups_lifts_no_narrower_rule_for_the_entitys_other_tok
     assert not company.bob_reads()
     company.login("staff", groups=[]).ok(200)
     assert company.bob_reads()
+
+
+@pytest.mark.parametrize("role", ["staff", "plain"])
+@pytest.mark.parametrize("bound", [{"groups": "admins"}, {"repository": "shop"}, {"sub": "*"}, {}], ids=str)
+def test_a_wide_role_that_does_not_name_the_user_keeps_nobody_in_a_group(admin: Client, bound: dict[str, str], role: str) -> None:
+    company = without_wide_role(admin, 'path "kv/prod" { capabilities = ["read"] }')
+    make_role(admin, "auth/jwt", "admins", bound_claims=bound, bound_claims_type="glob", token_policies="everything")
+    company.bob = company.client(company.login("staff", groups=["interns"]).ok(200).auth["client_token"])
+    assert company.bob_reads()
+    company.login(role).ok(200)
+    assert not company.is_member() and not company.bob_reads()
+
+
+def test_only_the_entitys_own_ldap_user_counts_against_a_narrower_rule(admin: Client) -> None:
+    company = without_wide_role(admin, NARROW)
+    admin.write("sys/auth/ldap", type="ldap").ok()
+    accessor = admin.read("sys/auth/ldap").ok(200).data["accessor"]
+    admin.write("identity/entity-alias", name="bob", mount_accessor=accessor, canonical_id=company.entity).ok()
+    for record, status in ("users/boss", 200), ("groups/bob", 200), ("users/bob", 400):
+        admin.write(f"auth/ldap/{record}", policies="everything").ok()
+        company.login("staff", groups=["interns"]).ok(200)
+        assert company.login("staff").status == status
 
 
 def test_the_wide_policies_of_other_users_refuse_no_login(admin: Client) -> None:

@@ -2,7 +2,8 @@
 /*
  * login_denial.c — refuses a login that may lack groups if the user would gain access by that.
  *
- * Leaving a group changes every token of the entity, so its rules are compared with all policies that those can have.
+ * Leaving a group changes every token of the entity, so its denials are compared with all policies that those can have.
+ * Its other rules are compared only with the entity's own policies: a refusal keeps the user in a group that grants.
  * A group that the user is not known to be in could only have restricted the new token, so only its policies count.
  */
 #include "core/engine/login_denial.h"
@@ -140,6 +141,7 @@ static int note_mapped_groups(struct request *req, struct review *review)
 /* The policies that the user's tokens may have besides the missing ones. */
 struct others {
     const json_t *names;
+    json_t *certain; /* those that are known to be the user's */
     struct acl **acls;
     size_t n;
 };
@@ -148,10 +150,10 @@ static int load_others(struct request *req, const struct review *review, bool of
 {
     json_t *all = owned(req, json_copy(review->own));
     json_array_extend(all, review->kept);
-    int rc = of_all_tokens ? login_policies_of_entity(req, review->entity, all) : OK;
-    all = owned(req, json_list_sorted(all));
+    others->certain = owned(req, json_copy(all));
+    int rc = of_all_tokens ? login_policies_of_entity(req, review->entity, false, all) : OK;
     if (rc == OK && of_all_tokens)
-        rc = login_policies_of_children(req, all);
+        rc = login_policies_of_entity(req, review->entity, true, others->certain);
     others->names = owned(req, json_list_sorted(all));
     others->acls = arena_alloc(&req->arena, (json_array_size(all) + 1) * sizeof(struct acl *));
     for (size_t i = 0; rc == OK && i < json_array_size(others->names); i++)
@@ -180,8 +182,8 @@ static const char *find_restriction(struct request *req, const struct review *re
     struct restriction found = knows_others ? (struct restriction){0} : acl_denial(req, acl);
     const char *other = NULL;
     for (size_t i = 0; found.rule == NULL && i < others->n; i++) {
-        found = acl_restriction(req, acl, others->acls[i]);
         other = json_string_value(json_array_get(others->names, i));
+        found = acl_restriction(req, acl, others->acls[i], json_list_has(others->certain, other));
     }
     return found.rule != NULL ? describe(req, found, other) : NULL;
 }

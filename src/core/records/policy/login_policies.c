@@ -8,7 +8,6 @@
 #include "core/engine/policy_source.h"
 #include "core/records/identity/registry.h"
 #include "core/records/mount/mount.h"
-#include "core/records/policy/policy_escape.h"
 #include "core/records/policy/principal.h"
 #include "storage/txn/txn.h"
 
@@ -17,33 +16,54 @@ struct search {
     const struct mount *mount;
     const struct policy_source *source;
     const char *alias; /* leaves out the records that are for another alias; or NULL */
+    bool only_own;     /* also leaves out those that do not name the alias */
     json_t *found;     /* a record's name → its policies */
 };
 
+enum owner { OWNER_UNKNOWN, OWNER_ALIAS, OWNER_ANOTHER };
+
+static enum owner owner_named(const char *name, const char *alias)
+{
+    return strcasecmp(name, alias) == 0 ? OWNER_ALIAS : OWNER_ANOTHER;
+}
+
 /* A JWT role is for certain users if it binds the claim that becomes the alias. */
-static bool binds_another_user(const json_t *role, const char *alias)
+static enum owner owner_of_role(const json_t *role, const char *alias)
 {
     const char *claim = json_str(role, "user_claim", ""), *subject = json_str(role, "bound_subject", "");
     if (strcmp(claim, "sub") == 0 && subject[0] != '\0')
-        return strcasecmp(subject, alias) != 0;
+        return owner_named(subject, alias);
     const json_t *bound = json_object_get(json_map_at(role, "bound_claims"), claim);
-    if (bound == NULL || claim[0] == '/' || json_str_is(role, "bound_claims_type", "glob"))
-        return false;
+    if (bound == NULL || claim[0] == '/')
+        return OWNER_UNKNOWN;
+    enum owner owner = json_str_is(role, "bound_claims_type", "glob") ? OWNER_UNKNOWN : OWNER_ANOTHER;
     for (size_t i = 0; i < (json_is_array(bound) ? json_array_size(bound) : 1); i++) {
         const char *user = json_string_value(json_is_array(bound) ? json_array_get(bound, i) : bound);
-        if (user == NULL || strcasecmp(user, alias) == 0)
-            return false;
+        if (user == NULL)
+            owner = OWNER_UNKNOWN;
+        else if (strcasecmp(user, alias) == 0)
+            return OWNER_ALIAS;
     }
-    return true;
+    return owner;
 }
 
-static bool is_for_another(const struct search *search, const json_t *record)
+static enum owner owner_of(const struct search *search, const char *name, const json_t *record)
 {
-    if (search->alias == NULL)
-        return false;
-    const char *member = search->source->alias_member;
-    return member != NULL ? strcasecmp(json_str(record, member, ""), search->alias) != 0
-                          : binds_another_user(record, search->alias);
+    const struct policy_source *source = search->source;
+    if (search->alias == NULL || source->name_is_alias || name[0] == '\0') /* a mount's one record is for all logins */
+        return OWNER_ALIAS;
+    if (source->alias_member != NULL)
+        return owner_named(json_str(record, source->alias_member, ""), search->alias);
+    if (source->base != NULL && !source->is_group &&
+        strcasecmp(name, search->alias) == 0) /* a user of LDAP or GitHub */
+        return OWNER_ALIAS;
+    return owner_of_role(record, search->alias);
+}
+
+static bool is_wanted(const struct search *search, const char *name, const json_t *record)
+{
+    enum owner owner = owner_of(search, name, record);
+    return owner == OWNER_ALIAS || (owner == OWNER_UNKNOWN && !search->only_own);
 }
 
 static const char *path_of(struct request *req, const struct search *search, const char *name)
@@ -61,7 +81,7 @@ static int read_records(struct request *req, const struct search *search, const 
     if (rc != OK)
         return rc == ERR_NOTFOUND ? OK : rc;
     request_own(req, value);
-    if (!is_dir && !is_for_another(search, value))
+    if (!is_dir && is_wanted(search, name, value))
         json_object_set(search->found, name, principal_source_policies(req, search->source, value));
     for (size_t i = 0; rc == OK && i < json_array_size(value); i++)
         rc =
@@ -73,7 +93,7 @@ int login_policies_of_groups(struct request *req, json_t *groups)
 {
     int rc = OK;
     for (const struct policy_source *at = req->mount->engine->policy_sources; rc == OK && at->storage != NULL; at++)
-        rc = at->is_group ? read_records(req, &(struct search){req->mount, at, NULL, groups}, "") : OK;
+        rc = at->is_group ? read_records(req, &(struct search){req->mount, at, .found = groups}, "") : OK;
     return rc;
 }
 
@@ -89,54 +109,22 @@ static int add_of_source(struct request *req, struct search search, json_t *name
     return rc;
 }
 
-static int add_of_alias(struct request *req, const json_t *alias, json_t *names)
+static int add_of_alias(struct request *req, const json_t *alias, bool only_own, json_t *names)
 {
     const struct mount *mount = mount_table_by_accessor(req->mounts, json_str(alias, "accessor", ""));
     const struct policy_source *at = mount != NULL && mount->engine != NULL ? mount->engine->policy_sources : NULL;
     int rc = OK;
     for (; rc == OK && at != NULL && at->storage != NULL; at++)
-        rc = add_of_source(req, (struct search){mount, at, json_str(alias, "name", ""), NULL}, names);
+        rc = add_of_source(req, (struct search){mount, at, json_str(alias, "name", ""), only_own, NULL}, names);
     return rc;
 }
 
-int login_policies_of_entity(struct request *req, const json_t *entity, json_t *names)
+int login_policies_of_entity(struct request *req, const json_t *entity, bool only_own, json_t *names)
 {
     const json_t *ids = json_list_at(entity, "aliases"), *alias;
     int rc = OK;
     for (size_t i = 0; rc == OK && i < json_array_size(ids); i++)
         if ((rc = registry_get_shared(req, ENTITY_ALIAS, json_string_value(json_array_get(ids, i)), &alias)) == OK)
-            rc = add_of_alias(req, alias, names);
-    return rc;
-}
-
-/* Moves the policies of the roles that a holder of `policy` may use from `roles` to `names`. */
-static int add_usable_roles(struct request *req, const char *policy, json_t *roles, json_t *names)
-{
-    const char *role;
-    json_t *policies;
-    void *next;
-    struct acl *acl;
-    int rc = policy_acl_of(req, policy, &acl);
-    if (rc != OK)
-        return rc;
-    json_object_foreach_safe(roles, next, role, policies) {
-        const char *path = request_whole_path(req, arena_join(&req->arena, "auth/token/create/", role, NULL));
-        if (acl_some_rule_grants(acl, path, CAP_CREATE | CAP_UPDATE)) {
-            json_array_extend(names, policies);
-            json_object_del(roles, role);
-        }
-    }
-    acl_unref(acl);
-    return OK;
-}
-
-int login_policies_of_children(struct request *req, json_t *names)
-{
-    const struct mount *mount = mount_table_find(req->mounts, "auth/token/");
-    json_t *roles = json_object();
-    int rc = read_records(req, &(struct search){mount, mount->engine->policy_sources, NULL, roles}, "");
-    for (size_t i = 0; rc == OK && i < json_array_size(names) && json_object_size(roles) > 0; i++) /* names grows */
-        rc = add_usable_roles(req, json_string_value(json_array_get(names, i)), roles, names);
-    json_decref(roles);
+            rc = add_of_alias(req, alias, only_own, names);
     return rc;
 }

@@ -9,10 +9,8 @@
 int login_policies_of_groups(struct request *req, json_t *groups) MUST_CHECK;
 /*
  * Appends the policies that a login with any alias of the entity can get: those of every role that is not for another
- * alias. A plugin's roles are unknown.
+ * alias, or with only_own, of the users and roles that name the alias. A plugin's roles are unknown.
  */
-int login_policies_of_entity(struct request *req, const json_t *entity, json_t *names) MUST_CHECK;
-/* Appends the allowed policies of the token roles that a holder of `names` may use. */
-int login_policies_of_children(struct request *req, json_t *names) MUST_CHECK;
+int login_policies_of_entity(struct request *req, const json_t *entity, bool only_own, json_t *names) MUST_CHECK;
 
 #endif

@@ -128,13 +128,14 @@ static bool guard_restricts(struct request *req, const struct acl_rule *reading,
     return restricts;
 }
 
-struct restriction acl_restriction(struct request *req, const struct acl *acl, const struct acl *other)
+struct restriction acl_restriction(struct request *req, const struct acl *acl, const struct acl *other,
+                                   bool with_narrower)
 {
     for (size_t i = 0; i < acl->guards.n; i++)
         if (guard_restricts(req, &acl->guards.readings[i], other))
             return restriction_by(req, acl->guards.readings[i].written, NULL);
     for (const struct acl_rule *rule = acl->rules; rule < acl->rules + acl->n_rules; rule++) {
-        const char *narrowed = rule_denies(rule) ? NULL : narrowed_by(req, rule, other);
+        const char *narrowed = rule_denies(rule) || !with_narrower ? NULL : narrowed_by(req, rule, other);
         if (narrowed != NULL ||
             (rule_denies(rule) && may_grant(req, other, sample_of_rule(&req->arena, &rule->pattern))))
             return restriction_by(req, rule, narrowed);

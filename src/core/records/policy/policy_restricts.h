@@ -16,7 +16,8 @@ struct restriction {
 
 /* Finds a denial or a control group. */
 struct restriction acl_denial(struct request *req, const struct acl *acl);
-/* Finds a denial, control group or narrower rule that may limit what `other` grants. */
-struct restriction acl_restriction(struct request *req, const struct acl *acl, const struct acl *other);
+/* Finds a denial, a control group or, if asked for, a narrower rule that may limit what `other` grants. */
+struct restriction acl_restriction(struct request *req, const struct acl *acl, const struct acl *other,
+                                   bool with_narrower);
 
 #endif
