@@ -231,7 +231,8 @@ def child_below(team: Team, **fields: Any) -> Client:
 
 
 @pytest.mark.parametrize("kind", ["service", "batch"])
-@pytest.mark.parametrize("limit", [rule("sub/kv/prod/*", "deny"), rule("sub/kv/prod/*", "list"), rule("sub/kv/prod/+", "deny"),
+@pytest.mark.parametrize("limit", [rule("sub/kv/prod/*", "deny"), rule("+/kv/prod/*", "deny"), rule("sub/kv/prod/+", "deny"),
+                                   rule("*") + rule("+/kv/prod/*", "deny"), rule("sub/*", "deny") + rule("sub/kv/app/*") + rule("sub/sys/*", "list"),
                                    rule("sub/kv/{{identity.entity.metadata.barred}}/*", "deny")])
 def test_what_restricts_the_entity_restricts_its_child_in_a_namespace_below(team: Team, limit: str, kind: str) -> None:
     team.admin.write("identity/entity/name/ann", metadata={"barred": "prod"}).ok()
@@ -243,6 +244,40 @@ def test_what_restricts_the_entity_restricts_its_child_in_a_namespace_below(team
     team.restrict(rule("sub/sys/mounts"))
     assert reads(child) == SECRETS
     child.read("sys/mounts").refused(403)
+
+
+@pytest.mark.parametrize("grant", [rule("sub/kv/prod/*", "list"), rule("sub/kv/prod/db", "update"), rule("+/kv/prod/db", "list"),
+                                   'path "sub/kv/*" {\n capabilities = ["read"]\n min_wrapping_ttl = "1m"\n}'])
+def test_the_entitys_grants_take_nothing_from_its_child_in_a_namespace_below(team: Team, grant: str) -> None:
+    child = child_below(team)
+    team.restrict(grant)
+    assert reads(child) == SECRETS
+    assert child.write("sys/capabilities-self", paths=["kv/prod/db"]).ok(200).data["capabilities"] == ["read"]
+
+
+@pytest.mark.parametrize("own", ["kv/*", "kv/prod/db", "kv/{{identity.entity.name}}"])
+def test_no_rule_of_a_child_in_a_namespace_below_outranks_the_entitys_guards(team: Team, own: str) -> None:
+    child = child_below(team)
+    inside = below(team.admin, "sub")
+    inside.write("kv/ann", value="ann").ok()
+    inside.write("sys/policies/acl/limit", policy=rule(own)).ok()
+    path = "kv/ann" if "{{" in own else "kv/prod/db"
+    child.read(path).ok(200)
+    team.restrict(rule("+/kv/*", "deny"))
+    child.read(path).refused(403)
+    team.restrict(controlled("+/kv/*"))
+    held(child.read(path))
+
+
+def test_the_entitys_denial_holds_on_second_paths_in_a_namespace_below(team: Team) -> None:
+    child = child_below(team)
+    inside = below(team.admin, "sub")
+    inside.write("sys/mounts/v2", type="kv", options={"version": "2"}).ok()
+    inside.write("sys/policies/acl/limit", policy=rule("v2/*", "create read update")).ok()
+    team.restrict(rule("+/v2/data/prod/*", "deny") + rule("sub/v2/data/app/*"))
+    child.write("v2/data/app/key", data={"a": "b"}).ok(200)
+    child.write("v2/destroy/app/key", versions=[1]).ok()
+    child.write("v2/destroy/prod/db", versions=[1]).refused(403)
 
 
 def test_a_denial_reaches_the_descendants_in_a_namespace_below_but_no_orphan(team: Team) -> None:

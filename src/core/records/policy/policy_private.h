@@ -114,8 +114,8 @@ void rights_cache_clear(void);
 /* The two steps of policy_acl(), in the token's namespace, without caching anything that is about one entity. */
 int rights_unfilled(struct request *req, struct token *token, struct acl **ret_acl) MUST_CHECK;
 int rights_fill(struct request *req, const struct token *token, struct acl **acl) MUST_CHECK;
-/* For a ceiling: adds the policies of an entity from a namespace above to *acl, and to its cache key unless NULL. */
-int rights_add_foreign(struct request *req, const struct token *token, struct buf *acl_key,
+/* For a ceiling: if the entity is from a namespace above, replaces *acl by its guards. Extends acl_key unless NULL. */
+int rights_use_foreign(struct request *req, const struct token *token, struct buf *acl_key,
                        struct acl **acl) MUST_CHECK;
 
 /* ---- policy_match.c ---- */

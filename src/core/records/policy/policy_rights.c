@@ -4,7 +4,7 @@
  *
  * A token with an entity_scope gets its grants from its own policies and those in the scope. The ACL that it would have
  * without the scope is its ceiling, so the entity's other policies restrict it just as they restrict its creator.
- * The policies of an entity from a namespace above grant nothing, so they are only in the ceiling.
+ * The policies of an entity from a namespace above grant nothing. Their denials and control groups are the ceiling.
  */
 #include <ctype.h>
 #include <stdatomic.h>
@@ -179,19 +179,54 @@ static int find_foreign_policies(struct request *req, const struct token *token,
     return rc;
 }
 
-/* Takes over both references. */
-static struct acl *joined(struct request *req, struct acl *a, struct acl *b)
+/* A rule without capabilities is a denial too. Of the limits, only the control group stays. */
+static struct rule rule_widened(struct arena *arena, struct rule rule)
 {
-    struct policy **policies = arena_alloc(&req->arena, (a->n_policies + b->n_policies + 1) * sizeof(struct policy *));
-    for (size_t i = 0; i < a->n_policies + b->n_policies; i++)
-        policies[i] = i < a->n_policies ? a->policies[i] : b->policies[i - a->n_policies];
-    struct acl *both = acl_new_at(policies, a->n_policies + b->n_policies, request_time_ns(req));
-    acl_unref(a);
-    acl_unref(b);
-    return both;
+    bool denies = rule.capabilities == 0 || rule.capabilities == CAP_DENY;
+    rule.pattern.text = arena_strdup(arena, rule.pattern.text);
+    if (!denies)
+        rule.capabilities = CAP_CREATE | CAP_READ | CAP_UPDATE | CAP_PATCH | CAP_DELETE | CAP_LIST | CAP_SCAN |
+                            CAP_SUBSCRIBE | CAP_SUDO;
+    rule.limits = (struct rule_limits){.event_types = denies ? NULL : json_pack("[s]", "*"),
+                                       .factors = json_incref(rule.limits.factors),
+                                       .controlled = rule.limits.controlled};
+    return rule;
 }
 
-int rights_add_foreign(struct request *req, const struct token *token, struct buf *acl_key, struct acl **acl)
+/* A copy whose grants allow everything. They stay, because a denial does not hold where one of them wins. */
+static struct policy *policy_widened(const struct policy *policy)
+{
+    struct policy *wide = must_have(malloc(sizeof *wide));
+    *wide = (struct policy){.n_rules = policy->n_rules,
+                            .expires_ns = policy->expires_ns,
+                            .allows_slashes = policy->allows_slashes,
+                            .allows_wildcards = policy->allows_wildcards};
+    atomic_init(&wide->refs, 1);
+    arena_init(&wide->arena);
+    wide->name = arena_strdup(&wide->arena, policy->name);
+    wide->rules = arena_alloc(&wide->arena, (policy->n_rules + 1) * sizeof *wide->rules);
+    for (size_t i = 0; i < policy->n_rules; i++)
+        wide->rules[i] = rule_widened(&wide->arena, policy->rules[i]);
+    return wide;
+}
+
+/* Allows whatever no denial or control group of `acl` decides. Takes over the reference. */
+static struct acl *guards_of(struct request *req, struct acl *acl)
+{
+    struct policy **policies = arena_alloc(&req->arena, (acl->n_policies + 1) * sizeof(struct policy *));
+    struct rule any_path = {.pattern = {.text = "", .kind = RULE_PREFIX, .is_prefix = true}, .capabilities = CAP_READ};
+    size_t n = 0;
+    policies[n++] = policy_widened(&(struct policy){.name = "", .rules = &any_path, .n_rules = 1});
+    for (size_t i = 0; i < acl->n_policies; i++)
+        policies[n++] = policy_widened(acl->policies[i]);
+    struct acl *guards = acl_new_at(policies, n, request_time_ns(req));
+    while (n > 0)
+        policy_unref(policies[--n]);
+    acl_unref(acl);
+    return guards;
+}
+
+int rights_use_foreign(struct request *req, const struct token *token, struct buf *acl_key, struct acl **acl)
 {
     struct buf key = BUF_INIT;
     struct acl *foreign;
@@ -200,8 +235,10 @@ int rights_add_foreign(struct request *req, const struct token *token, struct bu
     if (rc != OK || names == NULL)
         return rc;
     const struct namespace *was = namespace_visit_of(req, namespace_current_name(req, token->entity_id));
-    if ((rc = acl_of_names(req, names, &key, &foreign)) == OK)
-        *acl = joined(req, *acl, foreign);
+    if ((rc = acl_of_names(req, names, &key, &foreign)) == OK) {
+        acl_unref(*acl);
+        *acl = guards_of(req, foreign);
+    }
     namespace_visit(req, was);
     if (acl_key != NULL)
         extend_key(acl_key, FOREIGN_FOLLOWS, &key);
@@ -237,7 +274,7 @@ static int add_ceiling(struct request *req, const struct token *token, struct bu
     unscoped.entity_scope = NULL;
     int rc = make_acl(req, &unscoped, &key, &ceiling);
     if (rc == OK)
-        rc = rights_add_foreign(req, token, &key, &ceiling);
+        rc = rights_use_foreign(req, token, &key, &ceiling);
     if (rc == OK) {
         *acl = acl_under(*acl, ceiling);
         extend_key(acl_key, CEILING_FOLLOWS, &key);
@@ -424,13 +461,14 @@ static int fill_parts(struct request *req, const struct token *token, const stru
     return rc;
 }
 
-/* Builds the ACL while the request is in the token's own namespace. A ceiling has all templates of the ACL below it. */
+/* Builds the ACL while the request is in the token's own namespace. */
 static int acl_at_home(struct request *req, struct token *token, const char *path, struct acl **ret_acl)
 {
     struct buf key = BUF_INIT;
     struct acl *acl;
     int rc = find_acl(req, token, &key, &acl);
-    if (rc == OK && token->entity_id[0] != '\0' && acl_wants_values(token->has_ceiling ? acl->ceiling : acl, path)) {
+    if (rc == OK && token->entity_id[0] != '\0' &&
+        (acl_wants_values(acl, path) || (token->has_ceiling && acl_wants_values(acl->ceiling, path)))) {
         rc = token->has_ceiling ? fill_parts(req, token, &key, &acl) : find_filled_acl(req, token, &key, &acl);
         if (rc != OK)
             acl_unref(acl);

@@ -242,6 +242,8 @@ static void try_exceptions(struct search *search)
 void policy_foreign_differences(struct request *req, const struct acl *acl, enum foreign_cause cause,
                                 foreign_visitor *visit, void *arg)
 {
+    if (acl->original != NULL) /* under the guards of an entity from a namespace above */
+        acl = acl->original;
     if (acl->ceiling != NULL) /* the ceiling fills in forbidden template values, as Vault does */
         acl = acl->ceiling;
     if (cause == FOREIGN_TEMPLATE) {

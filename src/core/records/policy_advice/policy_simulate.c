@@ -75,7 +75,7 @@ static int simulate_at_home(struct request *req, struct principal *principal, st
     if (rc == OK && drafts.n > 0 && !acl->is_root)
         acl = with_drafts(req, &principal->token, drafts, acl);
     if (rc == OK && is_ceiling)
-        rc = rights_add_foreign(req, &principal->token, NULL, &acl);
+        rc = rights_use_foreign(req, &principal->token, NULL, &acl);
     if (rc == OK && acl_wants_values(acl, path))
         rc = fill_templates(req, principal, &acl);
     if (rc == OK)
