@@ -339,8 +339,7 @@ static const struct route routes[] = {
      sys_move_fields, NULL},
     {"remount", OP_UPDATE, sys_remount,
      ROUTE_NAMESPACED | ROUTE_SUDO | ROUTE_INJECT | ROUTE_BLOCKS | ROUTE_PUBLIC_FIELDS,
-     "Move a mount to another path; its leases and tokens are revoked.", sys_remount_fields,
-     .second_path_of = "mounts/*path auth/*path"},
+     "Move a mount to another path; its leases and tokens are revoked.", sys_remount_fields, NULL},
     {"remount/status/:migration_id", OP_READ, sys_remount_status, ROUTE_NAMESPACED, "Read the result of a move.", NULL,
      NULL},
 

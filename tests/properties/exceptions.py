@@ -13,16 +13,17 @@ POLICIES = ("p0", "p1")
 CAPABILITIES = ("read", "update", "patch", "delete")
 DATA, DELETE, DESTROY, METADATA = (f"s/{route}/{{}}" for route in ("data", "delete", "destroy", "metadata"))
 USER, PASSWORD = "auth/u/users/{}", "auth/u/users/{}/password"
-WRITES = [(DATA, "update"), (DATA, "patch"), (DATA, "delete")]
+CHANGES = [(DATA, "update"), (DATA, "patch")]
+WRITES = [*CHANGES, (DATA, "delete")]
 # Each request, and the requests whose job it can do.
 FIRST_PATHS: dict[tuple[str, str], list[tuple[str, str]]] = {
     (DATA, "read"): [], (DATA, "update"): [], (METADATA, "read"): [], (USER, "read"): [], (USER, "delete"): [],
     (DATA, "delete"): [(DELETE, "update")],
-    (DELETE, "update"): WRITES, (METADATA, "update"): WRITES, (METADATA, "patch"): WRITES,
+    (DELETE, "update"): WRITES, (METADATA, "update"): CHANGES, (METADATA, "patch"): CHANGES,
     (DESTROY, "update"): [*WRITES, (DELETE, "update")],
     (METADATA, "delete"): [*WRITES, (DELETE, "update"), (DESTROY, "update")],
     (USER, "update"): [(PASSWORD, "update"), (USER + "/policies", "update")],
-    (PASSWORD, "update"): [(USER, "update"), (USER, "delete")]}
+    (PASSWORD, "update"): [(USER, "update")]}
 QUESTIONS = [(route, name, operation) for route, operation in FIRST_PATHS
              for name in (("a", "b", "ab", "a/a", "a/b", "b/b", "a/b/a", "a/b/b") if route.startswith("s/") else ("ann", "anne", "bob"))]
 

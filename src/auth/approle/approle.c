@@ -73,7 +73,7 @@ static const struct field login_fields[] = {
     {ROLE "/" name, OP_UPDATE, role_field_write, ROUTE_FOLDS, "Set " help, role_fields,                                \
      .variant = (name), .second_path_of = ROLE},                                                                       \
     {ROLE "/" name, OP_DELETE, role_field_reset, ROUTE_FOLDS, "Reset " help, role_fields,                              \
-     .variant = (name), .second_path_of = ROLE}
+     .variant = (name), .second_path_of = "POST " ROLE}
 /* clang-format on */
 
 static const struct route approle_routes[] = {

@@ -29,13 +29,24 @@ static bool share_handler(const struct route *a, const struct route *b)
     return !(operation_lists(a->operation) || operation_lists(b->operation)) || has_capture(a) == has_capture(b);
 }
 
-/* One write can stand in for another, but a read or a list only for its like. The word GET marks a POST that reads. */
+/* A method among the words says what the row does, if its own method does not: a POST may read or destroy. */
+static enum operation declared_job(const struct route *second)
+{
+    const char *words = second->second_path_of;
+    return has_word(words, "GET")      ? OP_READ
+           : has_word(words, "POST")   ? OP_UPDATE
+           : has_word(words, "DELETE") ? OP_DELETE
+                                       : second->operation;
+}
+
+/* A write or a delete can stand in for a write. A delete, a read or a list has only its like as a second path. */
 static bool is_declared_for(const struct route *second, const struct route *route)
 {
     if (!has_word(second->second_path_of, route->path))
         return false;
-    enum operation job = has_word(second->second_path_of, "GET") ? OP_READ : second->operation;
-    return job == route->operation || (operation_writes(job) && operation_writes(route->operation));
+    enum operation job = declared_job(second);
+    return job == route->operation ||
+           (operation_writes(job) && operation_writes(route->operation) && route->operation != OP_DELETE);
 }
 
 /* Adds `twin` and the rows that share its handler to the n rows that are found so far. Returns their new number. */

@@ -140,6 +140,8 @@ static json_t *describe_second_paths(const struct hearing *hearing, const char *
     if (first == NULL || place.routes == NULL)
         return NULL;
     const struct route_names names = route_names_of(first, path + place.mount_len);
+    json_t *body = request->data;
+    request->data = NULL; /* an empty body would say that a second path is about a new thing, not about this one */
     arena_init(&arena);
     for (const struct route *second = place.routes; description == NULL && second->path != NULL; second++) {
         if (!route_is_second_path(place.routes, second, first))
@@ -151,6 +153,7 @@ static json_t *describe_second_paths(const struct hearing *hearing, const char *
                                  creates ? OP_CREATE : second->operation);
     }
     request->route = first;
+    request->data = body;
     arena_close(&arena);
     return description;
 }

@@ -228,7 +228,7 @@ static const struct route routes[] = {
      .second_path_of = "keys/:name"},
     {"keys/:name/rotate", OP_UPDATE, transit_key_rotate, 0, "Rotate a key: create a new version.", name_fields, NULL},
     {"keys/:name/trim", OP_UPDATE, transit_key_trim, ROUTE_FREES, "Delete old key versions permanently.", trim_fields,
-     .second_path_of = "keys/:name"},
+     .second_path_of = "DELETE keys/:name"},
     {"keys/:name/soft-delete", OP_DELETE, transit_key_hide, 0, "Disable a key until it is restored.", name_fields,
      .second_path_of = "keys/:name"},
     {"keys/:name/soft-delete-restore", OP_UPDATE, transit_key_unhide, 0, "Restore a soft-deleted key.", name_fields,

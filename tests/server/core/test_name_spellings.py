@@ -86,6 +86,8 @@ class Site(Furnished):
         """As Rita. What she writes is new for each path. A held request is cancelled, since their number is limited."""
         other = f"other{zlib.crc32(path.encode())}"
         body = json.loads(json.dumps(self.body(route)).replace(MARKER, other)) if method in ("POST", "PATCH") else None
+        if body is not None and path in ("identity/entity", "identity/group"):  # without a name, they create another one
+            body["name"] = "a"
         answer = self.rita.request(method, path, body, headers={"Content-Type": "application/merge-patch+json"} if method == "PATCH" else None)
         if is_held(answer):
             self.root.write("auth/token/revoke-accessor", accessor=held(answer).accessor).ok(204)

@@ -69,7 +69,6 @@ REFUSED = [
      "identity/group/name/admins"),
     ([rule("auth/*") + rule("auth/userpass/users/admin", "read list")], "update auth/userpass/users/admin/password", "auth/userpass/users/admin"),
     ([rule("sys/*") + deny("sys/mounts/keep")], "update sys/mounts/keep/tune", "sys/mounts/keep"),
-    ([rule("sys/*") + deny("sys/mounts/keep")], "update sys/remount", "sys/mounts/keep"),
     ([rule("auth/*") + deny("auth/userpass/users/Admin")], "update auth/userpass/users/admin/password", "auth/userpass/users/Admin"),
     ([rule("sys/*") + deny("sys/policies/acl/admin")], "delete sys/policy/admin", "sys/policies/acl/admin"),
     ([rule("identity/*") + deny("identity/group/name/Admins")], "update identity/group", "identity/group/name/Admins"),
@@ -103,6 +102,7 @@ ALLOWED = [
     ([rule("secret/destroy/*") + READ_ONLY, rule("secret/data/*")], "update secret/destroy/prod/db"),
     ([rule("identity/*") + rule("identity/group", "read list")], "update identity/group/name/devs"),
     ([rule("sys/*") + deny("sys/mounts/keep")], "update sys/mounts/secret/tune"),
+    ([rule("sys/*") + deny("sys/mounts/keep")], "update sys/remount"),
     ([rule("identity/group/id/1234") + deny("identity/group/name/admins")], "read identity/group/id/1234"),
     ([rule("secret/data/prod/*") + deny("secret/*")], "read secret/data/prod/db"),
     ([WIDE + deny("secret/config")], "read secret/data/config"),
@@ -118,10 +118,11 @@ ALLOWED = [
 
 def answers(admin: Client, client: Client, request: str) -> dict[str, bool]:
     operation, path = request.split()
+    body = {"versions": [1], "name": "admins"} if operation == "update" else None
     capabilities = admin.within("").write("sys/capabilities", token=client.token, paths=f"{admin.namespace}/{path}").ok(200).data["capabilities"]
     return {"capabilities, asked from above": operation in capabilities,
-            "explain": client.write("sys/policies/explain-self", operation=operation, path=path).ok(200).data["allowed"],
-            "request": client.request(METHODS[operation], path, {"versions": [1]} if operation == "update" else None).status != 403}
+            "explain": client.write("sys/policies/explain-self", operation=operation, path=path, data=body or {}).ok(200).data["allowed"],
+            "request": client.request(METHODS[operation], path, body).status != 403}
 
 
 @pytest.mark.parametrize("policies, asked, deciding", REFUSED)
@@ -129,7 +130,7 @@ def test_an_exception_refuses_the_request_and_the_explanation_names_it(admin: Cl
     client = holder(admin, *policies)
     assert not any((said := answers(admin, client, asked)).values()), said
     operation, path = asked.split()
-    assert client.write("sys/policies/explain-self", operation=operation, path=path).data["rule"] == deciding
+    assert client.write("sys/policies/explain-self", operation=operation, path=path, data={"name": "admins"}).data["rule"] == deciding
     admin.read("secret/data/prod/db").ok(200)
 
 
@@ -158,6 +159,37 @@ def test_a_denied_thing_is_not_changed_through_its_settings(admin: Client, metho
     client = holder(admin, rule("*") + "".join(deny(f"{thing}/prod") for thing in things))
     headers = {"Content-Type": "application/merge-patch+json"} if method == "PATCH" else None
     assert [client.request(method, path.format(name), {}, headers=headers).status == 403 for name in ("prod", "test")] == [True, False]
+
+
+@pytest.mark.parametrize("thing, changes, destroys", [
+    ("identity/group/id/*", ["POST identity/group", "POST identity/group/name/a"], ["DELETE identity/group/name/a"]),
+    ("identity/entity/name/*", ["POST identity/entity"], ["POST identity/entity/merge", "POST identity/entity/batch-delete"]),
+    ("secret/data/*", ["POST secret/metadata/a", "POST secret/undelete/a"], ["POST secret/delete/a", "POST secret/destroy/a", "DELETE secret/metadata/a"]),
+    ("transit/keys/+", ["POST transit/keys/a/config", "POST transit/keys/a/import"], ["POST transit/keys/a/trim", "DELETE transit/keys/a/soft-delete"]),
+    ("sys/mounts/secret", ["POST sys/mounts/secret/tune"], []),
+    ("auth/userpass/users/+", ["POST auth/userpass/users/a/password"], []),
+    ("auth/approle/role/+", ["POST auth/approle/role/a/policies", "DELETE auth/approle/role/a/policies"], [])])
+def test_a_rule_that_lacks_only_delete_closes_only_what_destroys(admin: Client, thing: str, changes: list[str], destroys: list[str]) -> None:
+    admin.write("sys/mounts/transit", type="transit").ok()
+    admin.write("sys/auth/approle", type="approle").ok()
+    for capabilities, closed in ("create read update list", destroys), ("read", changes + destroys), ("deny", changes + destroys):
+        client = holder(admin, rule("*") + rule(thing, capabilities))
+        assert [asked for asked in changes + destroys if client.request(*asked.split(), {}).status == 403] == closed, capabilities
+
+
+@pytest.mark.parametrize("kind", ["group", "entity"])
+def test_a_denied_group_or_entity_leaves_other_aliases_and_generated_names_open(admin: Client, kind: str) -> None:
+    accessor = admin.read("sys/auth/userpass").ok(200).data["accessor"]
+    client = holder(admin, rule("identity/*") + deny(f"identity/{kind}/name/of-7"))
+    for name, status in ("7", 403), ("bob+ci", 200):
+        id = admin.write(f"identity/{kind}", name=f"of-{name[:3]}", type="external").ok(200).data["id"]
+        alias = admin.write(f"identity/{kind}-alias", name=name, mount_accessor=accessor, canonical_id=id).ok(200).data["id"]
+        for body in {"alias_id": alias}, {"alias_name": name.upper(), "alias_mount_accessor": accessor}:
+            assert client.write(f"identity/lookup/{kind}", **body).status == status
+    client.write(f"identity/lookup/{kind}", alias_name=7, alias_mount_accessor=accessor).refused(403)
+    client.write(f"identity/lookup/{kind}", alias_name="nobody", alias_mount_accessor=accessor).ok(204)
+    assert client.request("POST", f"identity/{kind}").ok(200).data["name"].startswith(f"{kind}_")
+    holder(admin, rule("identity/*") + deny(f"identity/{kind}/name/{kind}_*")).write(f"identity/{kind}").refused(403)
 
 
 @pytest.mark.parametrize("path", ["sys/leases/renew", "sys/renew"])
@@ -348,3 +380,11 @@ def test_who_can_names_the_second_path_by_which_somebody_can(admin: Client, gran
     admin.write("identity/group/name/deployers", policies="p").ok()
     rows = admin.write("sys/policies/who-can", operation=asked.split()[0], path=asked.split()[1]).ok(200).data["principals"]
     assert [row["second_path"] for row in rows if row["type"] == "group"] == [{"path": path, "operation": operation}] * second
+
+
+def test_who_can_leaves_out_somebody_who_can_only_create_other_groups(admin: Client) -> None:
+    admin.write("sys/policies/acl/p", policy=rule("identity/*") + deny("identity/group/name/admins")).ok()
+    admin.write("identity/group/name/helpdesk", policies="p").ok()
+    for name, count in ("admins", 0), ("devs", 1):
+        rows = admin.write("sys/policies/who-can", operation="update", path=f"identity/group/name/{name}").ok(200).data["principals"]
+        assert sum(row["type"] == "group" for row in rows) == count

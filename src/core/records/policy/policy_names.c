@@ -38,17 +38,43 @@ static const char *given(const struct inquiry *inquiry, const struct route_names
     return is_clear && strpbrk(value, "+*{") == NULL ? value : NULL;
 }
 
+/* The ID of the record whose alias a lookup gives. ERR_INVALID if it gives none as text. */
+static int find_by_alias(const struct inquiry *inquiry, enum registry_kind kind, const char **ret_id)
+{
+    const char *id = json_str(inquiry->body, "alias_id", ""), *name = json_str(inquiry->body, "alias_name", "");
+    const char *accessor = json_str(inquiry->body, "alias_mount_accessor", "");
+    const json_t *alias;
+    if (id[0] == '\0' && (name[0] == '\0' || accessor[0] == '\0'))
+        return ERR_INVALID;
+    int rc = id[0] == '\0' ? registry_find(inquiry->req, kind, accessor, name, &id) : OK;
+    if (rc == OK)
+        rc = registry_get_shared(inquiry->req, kind, id, &alias);
+    if (rc == OK)
+        *ret_id = json_str(alias, "of", "");
+    return rc;
+}
+
+/* A request with neither ID nor name looks up an alias, or creates a record. Without a body, that is not known. */
+static int find_unnamed(const struct inquiry *inquiry, enum registry_kind kind, const char **ret_id)
+{
+    if (has_word("lookup/entity lookup/group", inquiry->route->path))
+        return find_by_alias(inquiry, kind == ENTITY ? ENTITY_ALIAS : GROUP_ALIAS, ret_id);
+    return inquiry->body != NULL && has_word("entity group", inquiry->route->path) ? ERR_NOTFOUND : ERR_INVALID;
+}
+
 /* A request that renames a record is about two names, so it gets none. */
 static void add_of_record(const struct inquiry *inquiry, enum registry_kind kind, struct route_names *names)
 {
     const char *id = given(inquiry, names, "id"), *name = given(inquiry, names, "name");
     const json_t *record;
-    if (id == NULL || name == NULL || (id[0] == '\0' && name[0] == '\0'))
+    if (id == NULL || name == NULL)
         return;
-    int rc = id[0] == '\0' ? registry_find(inquiry->req, kind, "", name, &id) : OK;
+    int rc = id[0] != '\0'     ? OK
+             : name[0] != '\0' ? registry_find(inquiry->req, kind, "", name, &id)
+                               : find_unnamed(inquiry, kind, &id);
     if (rc == ERR_NOTFOUND) {
         add_name(names, "id", "new"); /* only a wildcard matches the ID that it will get */
-        add_name(names, "name", name);
+        add_name(names, "name", name[0] != '\0' ? name : kind == ENTITY ? "entity_new" : "group_new");
     } else if (rc == OK && registry_get_shared(inquiry->req, kind, id, &record) == OK &&
                (name[0] == '\0' || strcasecmp(name, json_str(record, "name", "")) == 0)) {
         add_name(names, "id", json_str(record, "id", ""));
