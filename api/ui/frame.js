@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // The frame around every page: the menu, the namespace picker and the current user.
 import {orElse, read, write} from "./base/api.js";
+import {clockKnown, now} from "./base/clock.js";
 import {h, link} from "./base/dom.js";
 import {hasDrafts} from "./base/drafts.js";
 import {icon, logo} from "./base/icons.js";
 import {inboxItem} from "./base/inbox.js";
+import {unsavedOnce} from "./base/once.js";
 import {button, copier, countdown, counted, rather, sure} from "./base/parts.js";
 import {ifAllowed} from "./base/rights.js";
 import {homeOf, namespace, NOT_REVOKED, restart, revokeToken, session, wrappingTokens} from "./base/session.js";
@@ -34,22 +36,63 @@ const FEW = 12; // namespaces that the menu has room for
 const image = logo(); // made once: the frame is made anew for each page
 let me = null; // the session's token, as lookup-self returns it
 let below = []; // the children of the current namespace
+let loading = null; // {token, done}: the requests for both
+let renewing = null;
 
-const left = () => (Date.parse(me.expire_time) - Date.now()) / 1000;
+const left = () => (Date.parse(me.expire_time) - now()) / 1000;
 
 /** Returns the names of the child namespaces, which any token may read. */
 export const namespacesBelow = async () => (await read("sys/internal/ui/namespaces").catch(() => null))?.data?.keys ?? [];
 
 /** Makes the frame reload the token's details and the namespaces. */
-export const forget = () => (me = null);
+export const forget = () => (loading = null);
+
+const lookUp = async () => (await orElse(null, read("auth/token/lookup-self")))?.data ?? null;
+
+async function load() {
+  const {token} = session;
+  if (me?.id !== token) me = null;
+  try {
+    const [details, names] = await Promise.all([lookUp(), namespacesBelow(), clockKnown()]);
+    if (token === session.token) [me, below] = [details, names];
+  } catch (error) {
+    forget();
+    throw error;
+  }
+}
+
+function loaded() {
+  if (loading?.token !== session.token) loading = {token: session.token, done: load()};
+  return loading.done;
+}
+
+/** Identifies who is logged in, across logins. A token without an entity stands only for itself. */
+export async function person() {
+  await loaded();
+  return me?.entity_id ? `entity ${me.entity_id}` : `token ${session.token}`;
+}
+
+/** A token at its maximum TTL is asked about once more, and then left to expire. */
+async function renew() {
+  const before = me;
+  await orElse(null, write("auth/token/renew-self"));
+  const after = await lookUp();
+  if (me !== before || !after) return;
+  me = {...after, renewable: after.renewable && Date.parse(after.expire_time) > Date.parse(before.expire_time)};
+  document.querySelector(".who .expiry")?.replaceWith(expiry());
+}
 
 /** Keeps an active user logged in by renewing a renewable token once half of its TTL has passed. */
 export async function renewed() {
-  if (me?.id !== session.token) [me, below] = await Promise.all([orElse(null, read("auth/token/lookup-self")).then(answer => answer?.data ?? null), namespacesBelow()]);
+  await loaded();
   if (!me?.renewable || left() > me.creation_ttl / 2) return;
-  await orElse(null, write("auth/token/renew-self")).catch(() => null); // the token may have reached its maximum TTL
-  me = (await orElse(null, read("auth/token/lookup-self")))?.data ?? null;
+  renewing ??= renew().catch(() => null).finally(() => (renewing = null)); // the next action tries again
+  await renewing;
 }
+
+// Work on one page counts as activity too. A tab that nobody touches lets its session end.
+for (const type of ["keydown", "input", "pointerdown", "wheel"])
+  addEventListener(type, () => me?.id === session.token && left() > 0 && renewed().catch(() => null), {capture: true, passive: true});
 
 function leave() {
   session.logOut();
@@ -69,6 +112,7 @@ async function leaveAndRevoke() {
 }
 
 async function logOut() {
+  if (unsavedOnce().length > 0) await sure("Log out, and lose what was shown only once?", {about: `You have not said that you saved ${unsavedOnce().join(", or ")}.`, verb: "Log out"});
   if (hasDrafts()) await sure("Log out, and discard your unsaved changes?", {verb: "Log out"});
   if (wrappingTokens.count() > 0)
     await sure(`Log out, and give up ${counted(wrappingTokens.count(), "request")} for approval?`, {about: "Only this session can collect the answer, unless you have copied the wrapping token.", verb: "Log out"});
@@ -107,8 +151,10 @@ function accountLink() {
 
 const explorerLink = () => ifAllowed(["sudo sys/*", "list sys/*", "read sys/mounts"], h("a", {href: link("paths", "sys/"), ariaCurrent: current() === "paths" ? "page" : null}, icon("terminal"), "API explorer"));
 
+const expiry = () => h("span", {className: "expiry"}, me.expire_time ? countdown(left(), undefined, {before: "Session expires in ", ended: "Session has expired"}) : "Session does not expire");
+
 const who = () => h("div", {className: "who"},
-  me && [h("b", null, me.display_name), h("span", null, `Policies: ${[...new Set([...me.policies, ...me.identity_policies ?? []])].join(", ")}`), h("br"), me.expire_time ? ["Session expires in ", countdown(left())] : "Session does not expire"],
+  me && [h("b", null, me.display_name), h("span", null, `Policies: ${[...new Set([...me.policies, ...me.identity_policies ?? []])].join(", ")}`), h("br"), expiry()],
   h("div", {className: "session"}, me?.entity_id && accountLink(), explorerLink(), copier(copiedToken, "Copy token"), me && revocation(), button("Log out", logOut, {image: "door"})));
 
 /** Returns the menu item for the current page. Pages below a mount belong to "secrets" or "logins". */

@@ -4,8 +4,10 @@
 //
 // All but the API is imported when it is needed: the server is asked while the browser still loads the login page.
 import {ask, offeredLogins} from "./base/api.js";
-import {keepDrafts, restoreDrafts} from "./base/drafts.js";
+import {clockKnown} from "./base/clock.js";
+import {changePerson, keepDrafts, restoreDrafts} from "./base/drafts.js";
 import {clearMessages, messages} from "./base/messages.js";
+import {tray} from "./base/once.js";
 import {forgetRights, rightsKnown} from "./base/rights.js";
 import {homeOf, namespace, session} from "./base/session.js";
 
@@ -17,11 +19,29 @@ function missing() {
   throw new Error(MISSING);
 }
 
+/** An engine's page is made only for a mount that can serve it. The mount's name may lack its last slash. */
+async function enginePage(name, place, query) {
+  const [{default: page}, {usableMount}] = await Promise.all([import(`./engines/${name}.js`), import("./base/mount.js")]).catch(missing);
+  const {path} = await usableMount(place, name === "kv" || name === "cubbyhole" ? null : name);
+  await clockKnown();
+  return page(path === `${place}/` ? path : place, query);
+}
+
+function decoded(path) {
+  try {
+    return path.split("/").map(decodeURIComponent).join("/");
+  } catch {
+    throw new Error("This address is damaged: a % in it must be followed by a character's code.");
+  }
+}
+
 /** "#/kv/secret/a%20b?version=2" → the page of that. */
 async function chosenPage() {
   const [, name = "secrets", path = "", query] = /^#\/(\w+)\/?([^?]*)\??(.*)$/.exec(location.hash) ?? [];
-  const {default: page} = await (PAGES.includes(name) ? import(`./pages/${name}.js`) : import(`./engines/${name}.js`)).catch(missing);
-  return page(path.split("/").map(decodeURIComponent).join("/"), Object.fromEntries(new URLSearchParams(query)));
+  const given = [decoded(path), Object.fromEntries(new URLSearchParams(query))], clock = session.token && clockKnown();
+  if (!PAGES.includes(name)) return enginePage(name, ...given);
+  const [{default: page}] = await Promise.all([import(`./pages/${name}.js`).catch(missing), clock]);
+  return page(...given);
 }
 
 /** Vault's addresses of secrets and folders, after "/ui/vault/secrets/". Each pattern captures the mount and the path. */
@@ -84,6 +104,8 @@ async function failure(error) {
 /** None if its module cannot be loaded: the page then says why. */
 const menu = async () => (session.token && !isSecondary ? (await import("./frame.js").catch(() => null))?.frame() : null);
 
+const whoIsIn = async () => (session.token && await import("./frame.js").then(({person}) => person()).catch(() => null)) || null;
+
 /** What stands around the page, which is there before the server has answered for the page itself. */
 function surround(frame) {
   document.querySelector(".frame")?.remove();
@@ -100,15 +122,16 @@ async function show() {
   main.ariaBusy = "true";
   forgetRights();
   const made = [await page().catch(failure)].flat(Infinity).filter(Boolean);
-  const frame = await menu();
+  const person = await whoIsIn(), frame = await menu();
   await rightsKnown();
   if (mine !== latest) return;
   main.ariaBusy = null;
   surround(frame);
   keepDrafts(main, shown);
-  main.replaceChildren(messages, ...made);
-  restoreDrafts(main);
-  const title = main.querySelector("h1");
+  changePerson(person);
+  main.replaceChildren(messages, tray, ...made);
+  restoreDrafts(main, person);
+  const title = main.querySelector("h1:not(.tray *)");
   document.title = title ? `${title.textContent} – Coffer` : "Coffer";
   if (shown !== null && shown !== location.hash) {
     scrollTo(0, 0);

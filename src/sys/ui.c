@@ -51,10 +51,19 @@ int sys_caller_acl(struct request *req, struct acl **ret_acl)
     return rc == OK ? acl_of(req, token, ret_acl) : rc;
 }
 
+/* A mount that is being disabled is still listed, but serves no requests: a page must not offer any. */
+static json_t *info_with_state(const struct mount *mount)
+{
+    json_t *info = mount_info(mount);
+    if (mount->is_tainted)
+        json_object_set_new(info, "tainted", json_true());
+    return info;
+}
+
 /* Whoever has not logged in here is told what a login form needs, and no more. */
 static json_t *info_for_caller(const struct request *req, const struct token *token, const struct mount *mount)
 {
-    json_t *info = mount_info(mount);
+    json_t *info = info_with_state(mount);
     if (is_valid_here(req, token))
         return info;
     json_t *public = json_pack("{s:O, s:O, s:O}", "type", json_object_get(info, "type"), "description",
@@ -138,7 +147,7 @@ static int reply_mount(struct request *req, const struct acl *acl, const char *p
             req, ERR_DENIED,
             "preflight capability check returned 403, please ensure client's policies grant access to path \"%s\"",
             path);
-    json_t *data = mount_info(mount);
+    json_t *data = info_with_state(mount);
     json_object_set_new(data, "path", json_string(arena_join(&req->arena, below, mount_listed_path(mount), NULL)));
     reply_data(req, data);
     size_t key_at = strlen(below) + strlen(mount->path);

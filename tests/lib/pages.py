@@ -67,18 +67,26 @@ def token_with(site: Node, name: str, policy: str) -> str:
     return site.root.write("auth/token/create", policies=[name]).ok(200).auth["client_token"]
 
 
+def token_of(site: Node, person: str, policy: str) -> str:
+    """A new token that belongs to this person's entity."""
+    site.root.write(f"sys/policies/acl/{person}", policy=policy).ok()
+    site.root.write("auth/token/roles/people", allowed_entity_aliases=["*"], orphan=True).ok()
+    return site.root.write("auth/token/create/people", policies=[person], entity_alias=person).ok(200).auth["client_token"]
+
+
 def rules(capabilities: dict[str, str]) -> str:
     """A policy: {"secret/*": "read list"}."""
     return "\n".join(f'path "{path}" {{ capabilities = {json.dumps(names.split())} }}' for path, names in capabilities.items())
 
 
-# Clears the page, and reports whether the tab can be reused: it must show this site's UI and hold no drafts of other pages.
+# Clears the page, and reports whether the tab can be reused: it must show this site's UI and hold nothing unsaved of other pages.
 RESET = """const [address, done] = arguments;
     if (location.href.split("#")[0] !== address) return done(false);
     document.querySelector("dialog")?.close();
     document.querySelector(".messages")?.replaceChildren();
     document.querySelector("main").replaceChildren();
-    import(new URL("base/drafts.js", document.querySelector("script").src)).then(({hasDrafts}) => done(!hasDrafts()), () => done(false));"""
+    Promise.all(["drafts", "once"].map(name => import(new URL(`base/${name}.js`, document.querySelector("script").src))))
+      .then(([{hasDrafts}, {unsavedOnce}]) => done(!hasDrafts() && unsavedOnce().length === 0), () => done(false));"""
 
 
 @pytest.fixture

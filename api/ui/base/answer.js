@@ -3,6 +3,7 @@
 import {revokeAt, write} from "./api.js";
 import {h} from "./dom.js";
 import {textOf} from "./json.js";
+import {markSaved} from "./once.js";
 import {button, copier, countdown, download, notice, table} from "./parts.js";
 
 /** Renders one value. A click selects all of it. */
@@ -24,14 +25,15 @@ export const REVOKING = "Applications that use them lose access. If some cannot 
 
 /** Renders a lease's countdown and its action buttons. */
 export function lease({lease_id: id, lease_duration: seconds, renewable}) {
-  const time = h("span", null, countdown(seconds));
-  const what = h("div", {className: "actions lease"}, h("span", null, "Expires in ", time),
+  const expiry = left => countdown(left, undefined, {before: "Expires in ", ended: "Expired"}), time = h("span", null, expiry(seconds));
+  const what = h("div", {className: "actions lease"}, time,
     renewable && button("Renew", async () => {
       const renewed = await write("sys/leases/renew", {lease_id: id});
-      time.replaceChildren(countdown(renewed.lease_duration));
+      time.replaceChildren(expiry(renewed.lease_duration));
     }, {type: "button", needs: "update sys/leases/renew"}),
     button("Revoke now", async () => {
       const warnings = await revokeAt("sys/leases/revoke", {lease_id: id});
+      markSaved(what);
       what.replaceChildren(`The lease was revoked. ${warnings.length > 0 ? `Warning: ${warnings.join("; ")}` : "These credentials no longer work"}.`);
     }, {type: "button", kind: "danger", needs: "update sys/leases/revoke",
       asks: [`Revoke these credentials of ${id.replace(/\/[^/]*$/, "")}?`, {about: REVOKING, verb: "Revoke"}]}));

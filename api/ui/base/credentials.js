@@ -7,6 +7,7 @@ import {form} from "./form.js";
 import {hiddenValues} from "./hidden.js";
 import {text} from "./inputs.js";
 import {filtered, listing, listView, longTable} from "./list.js";
+import {replaceResult, shownOnce} from "./once.js";
 import {action, button, empty, head, panel} from "./parts.js";
 
 const FEW = 10; // up to this many roles are shown without a filter
@@ -17,7 +18,8 @@ const present = data => Object.fromEntries(Object.entries(data).filter(([, value
 async function group(mount, {title, roles, creds, none, create}, shown) {
   const get = async role => {
     const answer = await read(`${mount}${creds}${role}`);
-    shown.replaceChildren(panel(`Credentials for ${role}`, answer.lease_id ? lease(answer) : null, hiddenValues(present(answer.data), {open: ["username", "arn"]})));
+    const values = hiddenValues(present(answer.data), {open: ["username", "arn"]}), title = `Credentials for ${role}`;
+    replaceResult(shown, answer.lease_id ? shownOnce(`the credentials for ${role}`, panel(title, lease(answer), values)) : panel(title, values));
     shown.scrollIntoView({block: "nearest"});
   };
   const row = role => [role, h("div", {className: "actions"},

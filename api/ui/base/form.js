@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Forms. Pages make them here and nowhere else, so that all behave alike:
 //
-// - form() keeps what was typed as a draft, and shows an error at the input that it is about.
+// - form() keeps what was typed as a draft, and shows an error at the input that it is about. Its result is cleared when an
+//   input changes, except for what is shown only once (once.js).
 // - createForm() refuses a name that exists.
 // - editForm() sends only what was changed, and shows a colleague's change before it overwrites it; with events, at once.
 // - deletion() asks first, and does not delete what a colleague has changed.
@@ -12,6 +13,7 @@ import {keepsDraft} from "./drafts.js";
 import {subscription} from "./events.js";
 import {isSame, textOf} from "./json.js";
 import {announce} from "./messages.js";
+import {replaceResult} from "./once.js";
 import {button, Cancelled, notice, problem, sure} from "./parts.js";
 import {may} from "./rights.js";
 
@@ -78,6 +80,8 @@ class Inputs {
   }
 }
 
+const OUTDATED = "The request was sent before your latest change, so its result is not shown.";
+
 const valuesOf = inputs => Object.fromEntries(inputs.filter(({isGuide}) => !isGuide).map(input => [input.name, input.read()]).filter(([, value]) => value !== undefined));
 
 /**
@@ -92,24 +96,35 @@ export function form({fields, submit, verb = "Save", name = verb, cancel, action
     inputs.markSaved();
     whole.querySelector(".restored")?.remove();
   };
+  let edits = 0;
   const [main, said] = button(verb, async () => {
-    result.replaceChildren();
+    const sent = edits;
+    replaceResult(result);
     inputs.clearError();
     inputs.check();
     const send = async () => submit(valuesOf(inputs.shown()), {changes: valuesOf(inputs.changed()), inputs: inputs.all, retry: () => main.click(), discard});
     const outcome = await send().catch(error => inputs.place(error));
-    discard();
-    if (typeof outcome === "string") return outcome;
-    result.replaceChildren(...h("div", null, outcome).childNodes);
-    return result.scrollIntoView({block: "nearest"});
+    const isOutdated = edits !== sent && Boolean(outcome);
+    if (!isOutdated) discard();
+    if (typeof outcome === "string") return isOutdated ? OUTDATED : outcome;
+    replaceResult(result, outcome);
+    if (isOutdated) replaceResult(result);
+    result.scrollIntoView({block: "nearest"});
+    return isOutdated && !result.firstChild ? OUTDATED : null;
   }, {kind: "main", ...options});
+  const clearResult = ({target}) => {
+    if (result.contains(target) || said.contains(target)) return;
+    edits++;
+    replaceResult(result);
+    said.querySelector(":scope > :not(.bad, .conflict)")?.remove(); // a success, or an offer to file the earlier values for approval
+  };
   const leave = () => {
     discard();
     go(cancel);
   };
   const element = h("form", {className, noValidate: true, oninput: () => inputs.showRelevant(), onchange: () => inputs.showRelevant()}, parts.map(part => part.element ?? part),
     h("div", {className: "actions"}, main, said, cancel && h("button", {type: "button", className: "quiet", onclick: leave}, "Cancel"), actions), result);
-  element.addEventListener("input", () => said.querySelector(".needs-approval")?.remove()); // it would file the earlier values
+  element.addEventListener("input", clearResult);
   element.addEventListener("filed", ({target}) => said.contains(target) && discard());
   const whole = h("div", null, layout(element));
   return keepsDraft(name, whole, {isChanged: () => inputs.changed().length > 0, discard});

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Components shared by all pages. Their styles are in style.css.
 import {Refused} from "./api.js";
+import {now} from "./clock.js";
 import {go, h, link} from "./dom.js";
 import {icon} from "./icons.js";
 import {clearMessages} from "./messages.js";
@@ -201,7 +202,7 @@ const LONG_UNITS = [["year", YEAR, 2 * YEAR], ["month", MONTH, 2 * MONTH], ...UN
 
 /** Renders a relative time, such as "3 days ago". The exact time is in the tooltip. */
 export function when(date) {
-  const seconds = (new Date(date) - Date.now()) / 1000;
+  const seconds = (new Date(date) - now()) / 1000;
   const [unit, length] = LONG_UNITS.find(([, of, least = of]) => Math.abs(seconds) >= least) ?? UNITS.at(-1);
   const count = Math.round(Math.abs(seconds) / length);
   const text = `${count} ${unit}${count === 1 ? "" : "s"}`; // not Intl, whose slow start would delay the first page
@@ -220,14 +221,15 @@ export function duration(seconds) {
   return parts.slice(0, 2).join(" ") || "0 s";
 }
 
-/** Renders the remaining time, and keeps it up to date. */
-export function countdown(seconds, atEnd = () => {}) {
+/** Renders the remaining time after the words `before`, and keeps it up to date. At the end, `ended` replaces both. */
+export function countdown(seconds, atEnd = () => {}, {before = "", ended = "expired"} = {}) {
   const end = Date.now() + seconds * 1000;
-  const text = h("span", {role: "timer"}, duration(seconds));
+  const textFor = left => (left > 0 ? before + duration(left) : ended);
+  const text = h("span", {role: "timer"}, textFor(seconds));
   let wasShown = false;
   const tick = setInterval(() => {
     const left = (end - Date.now()) / 1000;
-    text.textContent = left > 0 ? duration(left) : "expired";
+    text.textContent = textFor(left);
     wasShown ||= text.isConnected;
     if (left > 0 && (text.isConnected || !wasShown)) return;
     clearInterval(tick);

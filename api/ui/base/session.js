@@ -32,9 +32,10 @@ const loginsInUse = () => JSON.parse(localStorage.getItem(IN_USE)) ?? [];
 const tabs = new BroadcastChannel("session");
 let awaited = null; // the ID of the offer that this tab accepts
 
-/** hasEnded: the token was valid until a moment ago. */
+/** hasEnded: the token was valid until a moment ago. isLeaving: the user has logged out, and nothing may hold up the reload. */
 export const session = {
   hasEnded: false,
+  isLeaving: false,
   get token() {
     return sessionStorage.getItem(TOKEN);
   },
@@ -118,10 +119,17 @@ export async function revokeToken(token) {
 }
 
 /** Reloads the home page, so that nothing of the session stays in memory. */
-export const restart = () => location.replace(homeOf(namespace()));
+export function restart() {
+  session.isLeaving = true;
+  location.replace(homeOf(namespace()));
+}
 
 if (hasMissedLogout()) forget();
-addEventListener("pageshow", ({persisted}) => persisted && hasMissedLogout() && location.reload()); // the Back button
+addEventListener("pageshow", ({persisted}) => { // the Back button
+  if (!persisted || !hasMissedLogout()) return;
+  session.isLeaving = true;
+  location.reload();
+});
 
 tabs.onmessage = ({data: {type, id, token, login, entries}}) => {
   if (type === "request" && session.token) session.offer(id);

@@ -2,6 +2,7 @@
 // Key shares: the form that sets their number, and the view that shows them a single time.
 import {h} from "./dom.js";
 import {hiddenValues} from "./hidden.js";
+import {guarded, markSaved} from "./once.js";
 import {button, download, field, notice} from "./parts.js";
 import {publicKey} from "./pgp.js";
 
@@ -27,13 +28,16 @@ export function sharesForm() {
   };
 }
 
-/** Shows `shares` ([[name, share]]) and `others` for the user to save; the UI never stores them. "Continue" calls onward(). */
-export function sharesView(shares, {others = [], owners = [], warning, advice, onward}) {
+/** Shows `shares` ([[name, share]]) and `others` for the user to save; the UI never stores them. what: as in once.js. "Continue" calls onward(). */
+export function sharesView(shares, {what, others = [], owners = [], warning, advice, onward}) {
   const named = shares.map(([name, share], n) => [owners[n] ? `${name}, ${owners[n]}` : name, share]);
   const all = [...named, ...others];
   const kept = h("input", {type: "checkbox", name: "kept", onchange: () => (next.disabled = !kept.checked)});
-  const [next] = button("Continue", onward, {kind: "main", disabled: true});
-  return [
+  const [next] = button("Continue", () => {
+    markSaved(next);
+    return onward();
+  }, {kind: "main", disabled: true});
+  return guarded(what,
     h("h1", null, "Save these keys now"),
     notice("warn", h("p", null, `They are shown only once and cannot be recovered. ${warning}`)),
     owners.length > 0 && h("p", null, "Each is encrypted for the owner of the PGP key, who reads it with ", h("code", null, "base64 -d | gpg -d"), "."),
@@ -42,6 +46,5 @@ export function sharesView(shares, {others = [], owners = [], warning, advice, o
       named.map(([name, share], n) => button(`Download ${n + 1}`, () => download(`coffer-key-${n + 1}.txt`, `${name}: ${share}\n`), {type: "button", kind: "quiet"}))),
     h("p", null, `Give each key to a different person. ${advice}`),
     h("label", {className: "check"}, kept, others.length > 0 ? "I have stored the keys and the token" : "I have stored the keys"),
-    next,
-  ];
+    next);
 }

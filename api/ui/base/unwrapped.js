@@ -4,6 +4,7 @@
 import {answerView, lease} from "./answer.js";
 import {ask, Refused} from "./api.js";
 import {hiddenValues} from "./hidden.js";
+import {shownOnce} from "./once.js";
 import {session} from "./session.js";
 
 const INVALID = /wrapping token|^permission denied$/;
@@ -16,16 +17,20 @@ export const unwrap = (token, within) => ask("POST", "sys/wrapping/unwrap", {tok
   throw Object.assign(new Refused(error.status, error.answer), {isTokenInvalid: [400, 403].includes(error.status) && INVALID.test(error.message)});
 });
 
+/** A secret without versions may have keys named "data" and "metadata" too, so the whole shape must be that of a version. */
+const isOfVersion = ({data, metadata, ...others}) => Object.keys(others).length === 0 && data?.constructor === Object
+  && metadata?.constructor === Object && ["version", "created_time", "deletion_time", "destroyed"].every(name => name in metadata);
+
 /** A versioned secret has its values in data.data, and a login in `auth`. Null fields of credentials do not apply to their kind. */
 function valuesView({data, auth, wrap_info: wrapped, lease_id: leaseId}) {
-  if (data?.metadata && data.data) return hiddenValues(data.data);
+  if (data && isOfVersion(data)) return hiddenValues(data.data);
   const entries = Object.entries(data ?? auth ?? wrapped).filter(([, value]) => value !== null);
   const isCredential = Boolean(leaseId), isVersion = entries.some(([name]) => name === "deletion_time");
   return hiddenValues(Object.fromEntries(entries), {open: isCredential || isVersion ? entries.map(([name]) => name).filter(name => NOT_SECRET.test(name)) : []});
 }
 
-/** Renders the response, with its secrets hidden. */
+/** Renders the response, with its secrets hidden. It cannot be had again, so it is guarded. */
 export function unwrappedView(answer) {
   if (!(answer?.data ?? answer?.auth ?? answer?.wrap_info)) return answerView(answer);
-  return [answer.lease_id ? lease(answer) : null, valuesView(answer)];
+  return shownOnce("the secret that you opened", answer.lease_id ? lease(answer) : null, valuesView(answer));
 }

@@ -2,10 +2,11 @@
 // Logging in: by each method that a person uses.
 import {ask, isInvalid, offeredLogins, orElse} from "../base/api.js";
 import {again, h, link} from "../base/dom.js";
-import {hasDrafts} from "../base/drafts.js";
+import {hasDrafts, ownerCanReturn} from "../base/drafts.js";
 import {logo} from "../base/icons.js";
 import {METHODS as KINDS} from "../base/kinds.js";
 import {announce} from "../base/messages.js";
+import {unsavedOnce} from "../base/once.js";
 import {asked, button, Cancelled, choice, field, notice} from "../base/parts.js";
 import {homeOf, namespace, NOT_REVOKED, session} from "../base/session.js";
 
@@ -89,9 +90,11 @@ async function providerUrl(mount, role) {
   return data.auth_url;
 }
 
+const hasUnsaved = () => hasDrafts() || unsavedOnce().length > 0;
+
 /** Leaving this page would lose its drafts, so with drafts the login takes place in another window. */
 async function visitProvider(mount, {role}) {
-  const target = hasDrafts() ? open("") : window; // before any request: only a click may open a window
+  const target = hasUnsaved() ? open("") : window; // before any request: only a click may open a window
   if (!target) throw new Error("Allow this page to open a window: the login needs one, so that your unsaved changes are kept.");
   const url = await providerUrl(mount, role).catch(error => {
     if (target !== window) target.close();
@@ -156,6 +159,11 @@ const inputOf = name => field(LABELS[name], h("input", {
 
 const nameOf = ({type, mount}) => (type === mount ? KINDS[type].title : `${mount} – ${KINDS[type].title}`);
 
+function endedNotice() {
+  const about = ownerCanReturn() ? ": your unsaved changes are kept, and only you get them back" : ". Unsaved changes belong to the token that has ended, and are not shown to another";
+  return notice("warn", `Your session has ended. Log in again to continue${hasUnsaved() ? about : ""}.`);
+}
+
 export function loginPage(offered) {
   let all = choices(offered);
   const method = choice(all.map((one, n) => [n, nameOf(one)]), 0, {name: "method"});
@@ -190,6 +198,6 @@ export function loginPage(offered) {
     h("p", {className: "other"}, h("a", {href: link("unwrap")}, "Open a secret that somebody handed to you")));
   method.onchange = show;
   show();
-  return [session.hasEnded && notice("warn", `Your session has ended. Log in again to continue${hasDrafts() ? ": your unsaved changes are kept" : ""}.`),
+  return [session.hasEnded && endedNotice(),
     sessionStorage.getItem(NOT_REVOKED) && notice("warn", "You are logged out, but the server has not revoked your token. It stays valid until it expires."), page];
 }

@@ -5,6 +5,7 @@ import {again, h} from "../base/dom.js";
 import {createForm} from "../base/form.js";
 import {check, text} from "../base/inputs.js";
 import {announce} from "../base/messages.js";
+import {tray} from "../base/once.js";
 import {asked, badge, button, empty, head, panel, problem, table} from "../base/parts.js";
 import {ifAllowed} from "../base/rights.js";
 import {homeOf, namespace} from "../base/session.js";
@@ -60,7 +61,7 @@ function row(here, key, {tainted: isGoing, locked, sealed}) {
 }
 
 /** Replaces the whole page with the keys. */
-const show = keys => document.getElementById("page").replaceChildren(h("section", {className: "panel keys"}, keys));
+const show = keys => document.getElementById("page").replaceChildren(tray, h("section", {className: "panel keys"}, keys));
 
 function creation() {
   const shares = sharesForm();
@@ -68,7 +69,7 @@ function creation() {
     if (!sealed) return write(`sys/namespaces/${name}`).then(() => null);
     const {shares: made, threshold, owners, keys} = await shares.order();
     const {data} = await write(`sys/namespaces/${name}`, {seal: `seal "shamir" { shares = ${made} threshold = ${threshold} }`, pgp_keys: keys});
-    return sharesView(data.key_shares.map((key, n) => [`Unseal key ${n + 1} of ${name}`, key]), {owners, onward: anew,
+    return sharesView(data.key_shares.map((key, n) => [`Unseal key ${n + 1} of ${name}`, key]), {what: `the unseal keys of ${name}`, owners, onward: anew,
       warning: `${threshold} of ${made} are needed to unseal this namespace: without them, everything in it is lost.`, advice: "The namespace is sealed until they enter them."});
   };
   return ifAllowed("write sys/namespaces/*", createForm({

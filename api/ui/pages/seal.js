@@ -13,7 +13,7 @@ function keysPage({keys_base64: keys, recovery_keys_base64: recovery, root_token
   const name = isRecovery ? "Recovery key" : "Unseal key";
   const shares = (isRecovery ? recovery ?? [] : keys).map((key, n) => [`${name} ${n + 1}`, key]);
   return sharesView(shares, {
-    owners, others: [["Root token", token]], onward: again,
+    what: `the ${name.toLowerCase()}s and the root token`, owners, others: [["Root token", token]], onward: again,
     warning: `${threshold} of ${shares.length} are needed ${isRecovery ? "to generate a new root token" : "after every start of a node"}: without them, all secrets are lost.`,
     advice: "The root token may do everything: use it to set up the first login method and policies, and then revoke it.",
   });

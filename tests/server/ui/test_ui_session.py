@@ -9,7 +9,7 @@ from lib.administrator import admin_token
 from lib.browser import Browser
 from lib.node import Node
 from lib.oidc import Provider
-from lib.pages import log_in, rules, visit
+from lib.pages import log_in, rules, token_of, visit
 from lib.process import wait_for
 
 pytestmark = pytest.mark.coffer_only
@@ -74,9 +74,10 @@ def test_a_second_tab_shares_the_login_and_its_end(site: Node, inside: Browser) 
     inside.sees("Log in to Coffer")
 
 
-def test_drafts_outlast_other_pages_and_a_login(site: Node, browser: Browser, enters: Enters) -> None:
-    token = enters("writer", rules({"*": "create read update list"}))
-    visit(browser, "#/kv/secret/?new=1")
+def test_drafts_outlast_other_pages_and_a_login(site: Node, browser: Browser) -> None:
+    policy = rules({"*": "create read update list"})
+    token = token_of(site, "writer", policy)
+    log_in(site, browser, token, "#/kv/secret/?new=1")
     browser.fill(path="drafted")
     browser.fill_labelled("Key", "key")
     browser.fill_labelled("Value", "typed")
@@ -88,7 +89,7 @@ def test_drafts_outlast_other_pages_and_a_login(site: Node, browser: Browser, en
     site.root.write("auth/token/revoke", token=token).ok()
     browser.press("Save")
     browser.sees("your unsaved changes are kept")
-    browser.fill(method="Tokens", token=admin_token(site))
+    browser.fill(method="Tokens", token=token_of(site, "writer", policy))
     browser.press("Log in")
     browser.press("Save")
     browser.sees("Version 1")
@@ -105,7 +106,7 @@ def test_single_sign_on_is_set_up_with_the_forms_and_a_draft_outlasts_a_login_wi
     provider = Provider(tmp_path, redirect=f"{site.address}/ui/vault/auth/oidc/oidc/callback")
     config, first = provider.config(), browser.driver.current_window_handle
     try:
-        token = enters("admin", rules({"*": "create read update list sudo"}))
+        enters("admin", rules({"*": "create read update list sudo"}))
         visit(browser, "#/enable/auth?type=oidc")
         browser.press("Enable")
         browser.fill(**config)
@@ -118,16 +119,25 @@ def test_single_sign_on_is_set_up_with_the_forms_and_a_draft_outlasts_a_login_wi
         browser.press("Create")
         browser.sees("3. Create a role")
 
+        def signs_in() -> None:
+            browser.fill(login="ann", password="x")
+            browser.press("Sign-in")
+            browser.press("Continue")
+
+        browser.press("Log out")
+        browser.fill(method="Single")
+        browser.press("Log in")
+        signs_in()
+        browser.sees("Log out")
+        browser.driver.execute_cdp_cmd("Network.clearBrowserCookies", {})  # so that the provider asks again
         visit(browser, "#/policies/?new=1")
         browser.fill(name="after-sso")
-        site.root.write("auth/token/revoke", token=token).ok()
+        site.root.write("auth/token/revoke", token=browser.driver.execute_script("return sessionStorage.token")).ok()
         browser.press("Save")
         browser.fill(method="Single")
         browser.press("Log in")
         browser.driver.switch_to.window(wait_for("a window opens", lambda: next(iter(set(browser.driver.window_handles) - {first}), None)))
-        browser.fill(login="ann", password="x")
-        browser.press("Sign-in")
-        browser.press("Continue")
+        signs_in()
         browser.driver.switch_to.window(first)
         browser.press("Save")
         browser.sees("Version 1")

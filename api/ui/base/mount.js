@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+// The check that comes before every page of a mount, so that none offers actions for a mount that cannot serve them.
+import {read, Refused} from "./api.js";
+import {link} from "./dom.js";
+import {may} from "./rights.js";
+
+const listOf = path => (path.startsWith("auth/") ? ["Show the login methods", link("logins")] : ["Show the engines", link("secrets")]);
+
+const absent = (path, message) => Object.assign(new Error(message), {link: listOf(path)});
+
+/** The server refuses alike if a mount is missing, and if the token has no rights in it. Who may list all mounts can tell which. */
+async function explain(path, error) {
+  if (!(error instanceof Refused && error.status === 403)) throw error;
+  const isAuth = path.startsWith("auth/"), name = path.split("/").slice(0, isAuth ? 2 : 1).join("/"), list = isAuth ? "sys/auth" : "sys/mounts";
+  const all = await may(`read ${list}`) && (await read(list).catch(() => null))?.data;
+  if (all && !Object.keys(all).some(one => `${path}/`.startsWith(isAuth ? `auth/${one}` : one)))
+    throw absent(path, `Nothing is enabled at ${name}/. It may have been disabled or moved.`);
+  throw new Refused(403, {errors: ["permission denied"]}, {method: "SEE", path: `${name}/*`});
+}
+
+/** Returns {path, type, options, …} of the mount that a path lies in. Throws unless that mount serves requests, and has this type if one is given. */
+export async function usableMount(path, type) {
+  const {data} = await read(`sys/internal/ui/mounts/${path}`).catch(error => explain(path, error));
+  if (data.tainted)
+    throw Object.assign(new Error(`${data.path} is being disabled, and serves no requests. If that does not end, some of its credentials cannot be revoked.`),
+      {link: ["Show its leases", link("leases", data.path)]});
+  if (type && data.type !== type) throw absent(path, `${data.path} is of the type ${data.type}, not ${type}.`);
+  return data;
+}

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+// The guard for what the server shows only once: private keys, key shares, credentials and wrapped secrets. Until the user says
+// that such a thing is saved, it cannot leave the screen. Whatever removes it from its page, it moves to a tray above that page
+// and all later ones, and the browser asks before a reload. It is stored only in memory.
+import {h} from "./dom.js";
+import {session} from "./session.js";
+
+/** Stands above every page. It is hidden while its owner is not logged in. */
+export const tray = h("div", {className: "tray"});
+
+const unsaved = new Map(); // element → what it is, in words
+
+/** Moves what has lost its place into the tray. */
+function rescue() {
+  for (const fold of tray.querySelectorAll(":scope > details:not(:has([data-once]))")) fold.remove();
+  for (const [element, what] of unsaved)
+    if (!element.isConnected && !tray.contains(element))
+      tray.append(h("details", {className: "notice warn"}, h("summary", null, `Not saved yet, and shown only once: ${what}`), element));
+}
+
+const removals = new MutationObserver(rescue);
+
+/** Ends the guard of the shownOnce() element around `node`. */
+export function markSaved(node) {
+  const element = node.closest("[data-once]");
+  if (!unsaved.delete(element)) return;
+  element.removeAttribute("data-once");
+  element.querySelector(":scope > .once")?.remove();
+  rescue();
+  if (unsaved.size === 0) removals.disconnect();
+}
+
+/** Guards content that has its own way to call markSaved(). what: its name in a sentence, "the private key of shop.example.com". */
+export function guarded(what, ...content) {
+  const element = h("div", {"data-once": ""}, content);
+  unsaved.set(element, what);
+  removals.observe(document.body, {childList: true, subtree: true});
+  setTimeout(rescue); // the user may have left the page before the server answered
+  return element;
+}
+
+/** Guards content, and adds the button that ends the guard. */
+export const shownOnce = (what, ...content) => guarded(what, content, h("div", {className: "actions once"},
+  h("button", {type: "button", onclick: ({target}) => markSaved(target)}, "I have saved it"), h("small", null, "Until then, it stays in this tab.")));
+
+/** Like place.replaceChildren(), but what is not saved yet stays, below the new content. */
+export const replaceResult = (place, ...content) => place.replaceChildren(...h("div", null, content, [...place.querySelectorAll("[data-once]")]).childNodes);
+
+/** Returns the names of all that is not saved yet. */
+export const unsavedOnce = () => [...unsaved.values()];
+
+export function forgetOnce() {
+  for (const element of unsaved.keys()) {
+    markSaved(element);
+    element.remove();
+  }
+}
+
+addEventListener("beforeunload", event => {
+  if (unsaved.size > 0 && !session.isLeaving) event.preventDefault();
+});
