@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The frame around every page: the menu, the namespace picker and the current user.
-import {orElse, read, write} from "./base/api.js";
+import {ask, orElse, read, write} from "./base/api.js";
 import {clockKnown, now} from "./base/clock.js";
 import {h, link} from "./base/dom.js";
 import {hasDrafts} from "./base/drafts.js";
@@ -47,7 +47,14 @@ export const namespacesBelow = async () => (await read("sys/internal/ui/namespac
 /** Makes the frame reload the token's details and the namespaces. */
 export const forget = () => (loading = null);
 
-const lookUp = async () => (await orElse(null, read("auth/token/lookup-self")))?.data ?? null;
+const lookUp = async () => (await orElse(null, ask("GET", "auth/token/lookup-self", {prefer: "return=representation"})))?.data ?? null;
+
+const myName = () => me.person_name ?? me.display_name;
+
+const home = () => (me?.namespace_path ?? "").replace(/\/$/, "");
+
+/** A token is good only for its own namespace and those below it. */
+const isAway = () => !`${namespace()}/`.startsWith(me?.namespace_path ?? "");
 
 async function load() {
   const {token} = session;
@@ -70,6 +77,17 @@ function loaded() {
 export async function person() {
   await loaded();
   return me?.entity_id ? `entity ${me.entity_id}` : `token ${session.token}`;
+}
+
+/**
+ * Throws for a page outside the token's namespace. Only the plain start page leads home by itself: the path of any other page
+ * would name something else there.
+ */
+export async function refuseAway() {
+  await loaded();
+  if (!isAway()) return;
+  if (!namespace() && /^(#\/(secrets\/?)?)?$/.test(location.hash)) location.replace(homeOf(home()));
+  throw Object.assign(new Error(`You are logged in to the namespace ${home()}/, and this page is outside it.`), {link: [`Go to ${home()}/`, homeOf(home())]});
 }
 
 /** A token at its maximum TTL is asked about once more, and then left to expire. */
@@ -125,7 +143,7 @@ function copiedToken() {
 }
 
 const revocation = () => button("Revoke token", () => write("auth/token/revoke-self").then(leave), {kind: "danger", image: "warning", needs: "update auth/token/revoke-self",
-  asks: [`Revoke the token of ${me.display_name}?`, {verb: "Revoke", typed: me.policies.includes("root") ? "root" : undefined,
+  asks: [`Revoke the token of ${myName()}?`, {verb: "Revoke", typed: me.policies.includes("root") ? "root" : undefined,
     about: "It stops working everywhere, and so do all tokens and credentials that were created with it, except those of roles with outlives_token. This cannot be undone."}]});
 
 /**
@@ -134,9 +152,9 @@ const revocation = () => button("Revoke token", () => write("auth/token/revoke-s
  */
 function where() {
   const here = namespace();
-  if (!here && below.length === 0) return null;
-  const steps = here.split("/").filter(Boolean), top = (me?.namespace_path ?? "").replace(/\/$/, "");
-  const above = steps.map((_, n) => steps.slice(0, n).join("/")).filter(one => one.startsWith(top));
+  if (isAway() || (!here && below.length === 0)) return null;
+  const steps = here.split("/").filter(Boolean);
+  const above = steps.map((_, n) => steps.slice(0, n).join("/")).filter(one => one.startsWith(home()));
   const to = (name, text) => h("li", null, h("a", {href: homeOf(name)}, text));
   return h("details", {className: "where"}, h("summary", {ariaLabel: `Namespace: ${here || "root"}`}, icon("folder"), h("span", null, here ? `${here}/` : "Root")),
     h("ul", null, above.map(one => to(one, one ? `↑ ${one}/` : "↑ Root")), below.slice(0, FEW).map(key => to(here ? `${here}/${key.slice(0, -1)}` : key.slice(0, -1), key)),
@@ -145,8 +163,7 @@ function where() {
 
 /** The account page is opened in the token's own namespace. */
 function accountLink() {
-  const home = (me.namespace_path ?? "").replace(/\/$/, "");
-  return h("a", {href: (home === namespace() ? "" : homeOf(home)) + link("account"), ariaCurrent: current() === "account" ? "page" : null}, icon("people"), "My account");
+  return h("a", {href: (home() === namespace() ? "" : homeOf(home())) + link("account"), ariaCurrent: current() === "account" ? "page" : null}, icon("people"), "My account");
 }
 
 const explorerLink = () => ifAllowed(["sudo sys/*", "list sys/*", "read sys/mounts"], h("a", {href: link("paths", "sys/"), ariaCurrent: current() === "paths" ? "page" : null}, icon("terminal"), "API explorer"));
@@ -154,8 +171,8 @@ const explorerLink = () => ifAllowed(["sudo sys/*", "list sys/*", "read sys/moun
 const expiry = () => h("span", {className: "expiry"}, me.expire_time ? countdown(left(), undefined, {before: "Session expires in ", ended: "Session has expired"}) : "Session does not expire");
 
 const who = () => h("div", {className: "who"},
-  me && [h("b", null, me.display_name), h("span", null, `Policies: ${[...new Set([...me.policies, ...me.identity_policies ?? []])].join(", ")}`), h("br"), expiry()],
-  h("div", {className: "session"}, me?.entity_id && accountLink(), explorerLink(), copier(copiedToken, "Copy token"), me && revocation(), button("Log out", logOut, {image: "door"})));
+  me && [h("b", null, myName()), h("span", null, `Policies: ${[...new Set([...me.policies, ...me.identity_policies ?? []])].join(", ")}`), h("br"), expiry()],
+  h("div", {className: "session"}, me?.entity_id && accountLink(), !isAway() && explorerLink(), copier(copiedToken, "Copy token"), me && revocation(), button("Log out", logOut, {image: "door"})));
 
 /** Returns the menu item for the current page. Pages below a mount belong to "secrets" or "logins". */
 function current() {
@@ -182,7 +199,7 @@ export function frame() {
       this.ariaExpanded = String(element.classList.toggle("opened"));
     }}, icon("menu"), "Menu"),
     where(),
-    h("nav", {ariaLabel: "Pages"}, MENU.map(one => section(one, here))),
+    h("nav", {ariaLabel: "Pages"}, isAway() ? h("a", {href: homeOf(home())}, icon("folder"), `${home()}/`) : MENU.map(one => section(one, here))),
     who());
   return element;
 }

@@ -13,18 +13,19 @@ import {homeOf, namespace, session} from "./base/session.js";
 
 const BEFORE = /^\/ui\/vault\/(auth\/.+\/oidc\/callback|(?:.+\/)?identity\/oidc\/provider\/[^/]+\/authorize)$/;
 const PAGES = ["secrets", "enable", "leases", "expiring", "trace", "people", "policies", "logins", "cluster", "namespaces", "mount", "paths", "unwrap", "audit", "snapshots", "oidc", "mfa", "account", "approvals"];
+const STORES = ["kv", "generic", "cubbyhole", "ns_cubbyhole"]; // the types of mount that the pages for secrets can show
 const MISSING = "This page cannot be loaded. If the server was updated, reload to get the new pages.";
 
 function missing() {
   throw new Error(MISSING);
 }
 
-/** An engine's page is made only for a mount that can serve it. The mount's name may lack its last slash. */
+/** An engine's page is made only for a mount that can serve it, and gets that mount too. The mount's name may lack its last slash. */
 async function enginePage(name, place, query) {
   const [{default: page}, {usableMount}] = await Promise.all([import(`./engines/${name}.js`), import("./base/mount.js")]).catch(missing);
-  const {path} = await usableMount(place, name === "kv" || name === "cubbyhole" ? null : name);
-  await clockKnown();
-  return page(path === `${place}/` ? path : place, query);
+  if (!place) throw new Error("This address names no engine.");
+  const [mount] = await Promise.all([usableMount(place, ...STORES.includes(name) ? STORES : [name]), clockKnown()]);
+  return page(mount.path === `${place}/` ? mount.path : place, query, mount);
 }
 
 function decoded(path) {
@@ -78,6 +79,15 @@ const needsNobody = () => location.hash.startsWith("#/unwrap"); // a page for wh
 
 const IS_SHUT = [400, 501, 503]; // perhaps a secondary site; not initialized; sealed, or only the namespace is closed
 
+/** Both ask the server at once. If the session is of another namespace, that is the reason for whatever the page says. */
+async function pageInSession() {
+  const checked = import("./frame.js").then(({refuseAway, renewed}) => Promise.all([needsNobody() || refuseAway(), renewed()]), missing);
+  const [made] = await Promise.allSettled([chosenPage(), checked]);
+  await checked;
+  if (made.status === "rejected") throw made.reason;
+  return made.value;
+}
+
 async function page() {
   isSecondary = false;
   const isBack = BEFORE.exec(location.pathname)?.[1].endsWith("callback");
@@ -87,7 +97,7 @@ async function page() {
   fromElsewhere();
   try {
     if (authorizes) return await (await import("./pages/authorize.js").catch(missing)).authorizePage(loginOrEntry);
-    return (await Promise.all([chosenPage(), import("./frame.js").then(({renewed}) => renewed(), missing)]))[0];
+    return await pageInSession();
   } catch (error) {
     const entry = IS_SHUT.includes(error.status) && await entryPage();
     if (entry) return entry;

@@ -5,13 +5,22 @@ import {parse} from "./json.js";
 import {announce} from "./messages.js";
 import {namespace, session, wrappingTokens} from "./session.js";
 
+/** Plain words for errors that the API words for programs. */
+const PLAIN = [
+  [/^Vault is sealed$/, "This node has been sealed. Your input is still here: try again when it is unsealed."],
+  [/^Vault is not initialized$/, "This node is not initialized."],
+  [/^no handler for route "(.*)"\. route entry not found\.$/, "Nothing is enabled at $1. It may have been disabled or moved."],
+];
+
+const plainly = message => PLAIN.reduce((text, [pattern, words]) => text?.replace(pattern, words), message);
+
 /**
  * What the server refused, in its own words; method and path: what was asked, LIST and SCAN by their names. denial: why, if the
  * server says. approval: set if a control group could approve the request; see approvalFor().
  */
 export class Refused extends Error {
   constructor(status, answer, {method, path, denial, approval} = {}) {
-    super(answer?.errors?.join("\n").trim().replace(/^1 error occurred:\s*\* /, "")
+    super(plainly(answer?.errors?.join("\n").trim().replace(/^1 error occurred:\s*\* /, ""))
       || (status === 404 && path ? `There is nothing at ${path}. It may have been deleted.` : `the server responded with status ${status}`));
     Object.assign(this, {status, answer, method, path, denial, approval});
   }
@@ -33,11 +42,24 @@ export async function moved() {
     {link: ["Go to the leader", `${address}/ui/${location.search}${location.hash}`]});
 }
 
+function silent() {
+  throw new Error(SILENT);
+}
+
+/** This is no Refused, so that no page takes a proxy's 403 or 404 for the server's word about a path. */
+const foreign = ({status}) => new Error(`The answer (status ${status}) did not come from Coffer, but probably from a proxy in front of it. Your input is still here: try again in a moment.`);
+
 async function bodyOf(response) {
-  const isJson = response.headers.get("Content-Type")?.startsWith("application/json");
-  if (response.ok && !isJson && response.status !== 204) return {file: await response.blob()};
-  const text = await response.text();
-  return text ? parse(text) : null;
+  const type = response.headers.get("Content-Type") ?? "";
+  if (type.startsWith("text/html")) throw foreign(response);
+  if (response.ok && !type.startsWith("application/json") && response.status !== 204) return {file: await response.blob().catch(silent)};
+  const text = await response.text().catch(silent);
+  if (!text && response.status > 500) throw foreign(response);
+  try {
+    return text ? parse(text) : null;
+  } catch {
+    throw foreign(response);
+  }
 }
 
 /** Identifies a request without a body, so that a page can tell that it has been filed already. */
@@ -90,10 +112,7 @@ export async function ask(method, path, options = {}) {
   if (body !== undefined)
     headers["Content-Type"] = body instanceof Blob ? "application/octet-stream" : method === "PATCH" ? "application/merge-patch+json" : "application/json";
   const url = `/v1/${path.split("/").map(encodeURIComponent).join("/")}${asked && `?${asked}`}`;
-  const response = await fetch(url, {method, headers, body: body instanceof Blob ? body : JSON.stringify(body), redirect: "manual"})
-    .catch(() => {
-      throw new Error(SILENT);
-    });
+  const response = await fetch(url, {method, headers, body: body instanceof Blob ? body : JSON.stringify(body), redirect: "manual"}).catch(silent);
   if (response.type === "opaqueredirect") throw await moved();
   const answer = await bodyOf(response);
   if (response.status === 403 && token && token === session.token && !isOptional) await endIfOver(token);
@@ -114,7 +133,11 @@ export async function ask(method, path, options = {}) {
 }
 
 /** Whether the server rejects the token itself. Unlike lookup-self, this path needs no policy. */
-export const isInvalid = async token => (await fetch("/v1/sys/internal/ui/mounts", {headers: {"X-Vault-Token": token}, redirect: "manual"})).status === 403;
+export async function isInvalid(token) {
+  const response = await fetch("/v1/sys/internal/ui/mounts", {headers: {"X-Vault-Token": token}, redirect: "manual"}).catch(silent);
+  await bodyOf(response); // throws for a proxy's answer
+  return response.status === 403;
+}
 
 /** "permission denied" is also what a token hears that has ended: then the login takes the place of the page. */
 async function endIfOver(token) {

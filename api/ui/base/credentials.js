@@ -15,9 +15,9 @@ const FEW = 10; // up to this many roles are shown without a filter
 /** Drops null fields, which an engine returns when they do not apply to this kind of credentials. */
 const present = data => Object.fromEntries(Object.entries(data).filter(([, value]) => value !== null));
 
-async function group(mount, {title, roles, creds, none, create}, shown) {
+async function group(mount, {title, roles, creds, none, create, obtain = role => read(`${mount}${creds}${role}`)}, shown) {
   const get = async role => {
-    const answer = await read(`${mount}${creds}${role}`);
+    const answer = await obtain(role);
     const values = hiddenValues(present(answer.data), {open: ["username", "arn"]}), title = `Credentials for ${role}`;
     replaceResult(shown, answer.lease_id ? shownOnce(`the credentials for ${role}`, panel(title, lease(answer), values)) : panel(title, values));
     shown.scrollIntoView({block: "nearest"});
@@ -36,7 +36,7 @@ async function group(mount, {title, roles, creds, none, create}, shown) {
 
 /**
  * groups: [{title, roles: "roles/", creds: "creds/", none, create}]. If a group has no roles yet, `none` says
- * what to do and `create` links to the page for it.
+ * what to do and `create` links to the page for it. obtain(role) replaces the plain read of the credentials.
  */
 export async function credentialsPage(mount, {about, groups, actions = []}) {
   const shown = h("section", {role: "status"});

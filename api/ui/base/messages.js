@@ -12,4 +12,7 @@ export function announce(kind, ...content) {
   message.scrollIntoView({block: "nearest"});
 }
 
+/** Whether the last action has succeeded. A refusal to show its result must then not look like its failure. */
+export const hasSuccess = () => messages.querySelector(".notice:not(.warn, .bad)") !== null;
+
 export const clearMessages = () => messages.replaceChildren();

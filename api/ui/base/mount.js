@@ -4,6 +4,8 @@ import {read, Refused} from "./api.js";
 import {link} from "./dom.js";
 import {may} from "./rights.js";
 
+export const BEING_DISABLED = "is being disabled, and serves no requests. If that does not end, some of its credentials could not be revoked.";
+
 const listOf = path => (path.startsWith("auth/") ? ["Show the login methods", link("logins")] : ["Show the engines", link("secrets")]);
 
 const absent = (path, message) => Object.assign(new Error(message), {link: listOf(path)});
@@ -18,12 +20,11 @@ async function explain(path, error) {
   throw new Refused(403, {errors: ["permission denied"]}, {method: "SEE", path: `${name}/*`});
 }
 
-/** Returns {path, type, options, …} of the mount that a path lies in. Throws unless that mount serves requests, and has this type if one is given. */
-export async function usableMount(path, type) {
+/** Returns {path, type, options, …} of the mount that a path lies in. Throws unless that mount serves requests, and has one of these types if any are given. */
+export async function usableMount(path, ...types) {
   const {data} = await read(`sys/internal/ui/mounts/${path}`).catch(error => explain(path, error));
-  if (data.tainted)
-    throw Object.assign(new Error(`${data.path} is being disabled, and serves no requests. If that does not end, some of its credentials cannot be revoked.`),
-      {link: ["Show its leases", link("leases", data.path)]});
-  if (type && data.type !== type) throw absent(path, `${data.path} is of the type ${data.type}, not ${type}.`);
+  const name = path.startsWith("auth/") ? `auth/${data.path}` : data.path;
+  if (data.tainted) throw Object.assign(new Error(`${name} ${BEING_DISABLED}`), {link: ["Finish disabling it", link("mount", name)]});
+  if (types.length > 0 && !types.includes(data.type)) throw absent(path, `${name} is of the type ${data.type}, not ${types[0]}.`);
   return data;
 }

@@ -4,7 +4,7 @@ import {Refused} from "./api.js";
 import {now} from "./clock.js";
 import {go, h, link} from "./dom.js";
 import {icon} from "./icons.js";
-import {clearMessages} from "./messages.js";
+import {clearMessages, hasSuccess} from "./messages.js";
 import {ifAllowed} from "./rights.js";
 
 /** Renders a page header: breadcrumbs, title, description and actions. */
@@ -70,14 +70,24 @@ function approvalOffer(refused) {
   return element;
 }
 
+const READING = ["SEE", "GET", "LIST", "SCAN"];
+
+/** The text of an error in a script would mean nothing to the user, so it goes to the browser's console. */
+function unexpected(error) {
+  reportError(error);
+  return notice("bad", h("p", null, "Something unexpected went wrong in this page. Reload it, and check whether your last action took effect."));
+}
+
 /**
  * Renders an error. For a denied request, it also shows which rule to ask for, or offers to ask for approval. An error may carry a
  * `link` or its own `view`.
  */
 export function problem(error) {
   if (error.view) return error.view;
+  if (error instanceof TypeError || error instanceof ReferenceError) return unexpected(error);
   if (error.approval)
     return notice("warn needs-approval", h("p", null, h("strong", null, "You need approval"), ` by ${error.approval.needs} to `, doing(error), "."), approvalOffer(error));
+  if (error instanceof Refused && error.status === 403 && READING.includes(error.method) && hasSuccess()) return incomplete("The result is not shown", error);
   if (error instanceof Refused && error.status === 403 && error.method in DOING)
     return notice("bad", h("p", null, h("strong", null, error.message), " – ", mayNot(error)), ruleFor(error));
   return notice("bad", h("p", null, error.message, error.link && [" ", h("a", {href: error.link[1]}, error.link[0])]));
@@ -170,9 +180,9 @@ export async function sure(question, {about, details, verb, typed} = {}) {
   if (!await isConfirmed(question, content, yes, {focusesCancel: !typed})) throw new Cancelled();
 }
 
-/** Prompts for a text. Resolves to null if the user cancels. properties: of the input. kind: of the button. */
-export async function asked(question, properties, {title, about, verb = "Continue", kind = "main"} = {}) {
-  const given = h("input", {autocomplete: "off", required: true, ...properties});
+/** Prompts for a text. Resolves to null if the user cancels. properties: of the input. kind: of the button. options: for a drop-down. */
+export async function asked(question, properties, {title, about, verb = "Continue", kind = "main", options} = {}) {
+  const given = options ? choice(options, null, properties) : h("input", {autocomplete: "off", required: true, ...properties});
   const content = [title && h("h2", null, title), about && h("p", null, about), field(question, given)];
   return await isConfirmed(title ?? question, content, h("button", {className: kind, value: "yes"}, verb)) ? given.value : null;
 }

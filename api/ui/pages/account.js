@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // My account: the password and the authenticator of whoever is logged in.
-import {dataAt, write} from "../base/api.js";
+import {ask, write} from "../base/api.js";
 import {again, h, link} from "../base/dom.js";
 import {form} from "../base/form.js";
 import {password} from "../base/inputs.js";
@@ -38,6 +38,6 @@ async function ownAuthenticators(token) {
 }
 
 export default async function accountPage() {
-  const token = await dataAt("auth/token/lookup-self");
-  return [head("My account", {about: `Logged in as ${token.display_name}`}), await Promise.all([passwordPanel(token), ownAuthenticators(token)])];
+  const token = (await ask("GET", "auth/token/lookup-self", {prefer: "return=representation"})).data;
+  return [head("My account", {about: `Logged in as ${token.person_name ?? token.display_name}`}), await Promise.all([passwordPanel(token), ownAuthenticators(token)])];
 }

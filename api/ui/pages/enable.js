@@ -45,4 +45,7 @@ function formPage(type, {kinds, back, path: api, above}) {
   })];
 }
 
-export default (side, {type}) => (type ? formPage(type, SIDES[side] ?? SIDES.secret) : choicePage(side, SIDES[side] ?? SIDES.secret));
+export default function enablePage(given, {type}) {
+  const side = given === "auth" ? "auth" : "secret";
+  return type ? formPage(type, SIDES[side]) : choicePage(side, SIDES[side]);
+}

@@ -39,7 +39,7 @@ let opened = namespace(); // what this page was loaded in, and knows things of
 const anonymous = (path, body) => ask("POST", path, {body, token: null});
 
 /** Plain words for refusals that the API words for programs. */
-const REASONS = [[/MFA credentials not supplied or incorrect/, "the code is wrong"], [/MFA secret .* not present/, "you have no authenticator yet, and an administrator must enrol one"]];
+const REASONS = [[/MFA credentials not supplied or incorrect/, "the code is wrong, or has been used already. Each code works once, so wait for the next one"], [/MFA secret .* not present/, "you have no authenticator yet, and an administrator must enrol one"]];
 
 const refusal = ({message}) => `The login was refused: ${REASONS.find(([pattern]) => pattern.test(message))?.[1] ?? message.replace(/^Vault login failed\. |\.$/g, "")}.`;
 
@@ -51,7 +51,7 @@ const refusedLogin = advice => error => {
 async function passcodeOf({name, type}) {
   const code = await asked(`Passcode of ${name || type}`, {inputMode: "numeric"});
   if (code === null) throw new Cancelled();
-  return code;
+  return code.replace(/\s/g, ""); // apps show it in groups
 }
 
 /** A second factor, if one is wanted: passcodes are asked for, others confirm elsewhere. */
@@ -128,8 +128,24 @@ export async function returned() {
   });
 }
 
+/** Looks a token up without using it. If that fails for another reason, the token must not be tried as a login either. */
+const isWrapping = token => anonymous("sys/wrapping/lookup", {token}).then(() => true, error => {
+  if ([400, 403].includes(error.status)) return false;
+  throw error;
+});
+
+/** A login would spend the token's only use, and so destroy what it wraps. */
+function offerToOpen(token) {
+  const open = async () => (await import("./unwrap.js")).openIn(view.closest("form"), token);
+  const view = notice("warn", h("p", null, "This token is no login: it holds a secret that somebody has handed to you. It can be opened only once, and is still unused."),
+    h("div", {className: "actions"}, button("Open the secret", open, {type: "button", kind: "main"})));
+  return Object.assign(new Error("This is a wrapping token."), {view});
+}
+
 async function enterWithToken(token) {
-  if (!/^[ -~]+$/.test(token) || await isInvalid(token)) throw new Error(token ? INVALID : "Enter a token.");
+  if (!/^[ -~]+$/.test(token)) throw new Error(token ? INVALID : "Enter a token.");
+  if (await isWrapping(token)) throw offerToOpen(token);
+  if (await isInvalid(token)) throw new Error(INVALID);
   const home = (await orElse(null, ask("GET", "auth/token/lookup-self", {token})))?.data.namespace_path ?? "";
   if (!`${namespace()}/`.startsWith(home)) moveTo(home.replace(/\/$/, "")); // it is good for nothing elsewhere
   return begin({auth: {client_token: token}});
@@ -137,6 +153,8 @@ async function enterWithToken(token) {
 
 async function enter(type, mount, given) {
   const method = METHODS[type];
+  if (given.username?.trim() === "") throw new Error(`Fill in "${LABELS.username}".`);
+  if (type !== "token" && !mount) throw new Error('Fill in "Path".');
   if (type === "oidc") await visitProvider(mount, given);
   else if (method.request) await begin(await anonymous(...method.request(mount, given)).catch(refusedLogin(method.request === password ? LOCKED_OUT : WRONG_PATH)));
   else await enterWithToken(given.token.trim());
@@ -197,6 +215,7 @@ export function loginPage(offered) {
     h("div", {className: "actions"}, button("Log in", () => enter(all[method.value].type, mount.value, given()), {kind: "main wide"})),
     h("p", {className: "other"}, h("a", {href: link("unwrap")}, "Open a secret that somebody handed to you")));
   method.onchange = show;
+  page.oninput = () => page.querySelector(".said .warn")?.remove(); // it offers to open the earlier token
   show();
   return [session.hasEnded && endedNotice(),
     sessionStorage.getItem(NOT_REVOKED) && notice("warn", "You are logged out, but the server has not revoked your token. It stays valid until it expires."), page];

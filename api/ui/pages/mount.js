@@ -4,7 +4,8 @@ import {mounts, read, remove} from "../base/api.js";
 import {go, h, link} from "../base/dom.js";
 import {ENGINES, METHODS} from "../base/kinds.js";
 import {announce} from "../base/messages.js";
-import {action, button, field, head, panel} from "../base/parts.js";
+import {BEING_DISABLED, usableMount} from "../base/mount.js";
+import {action, button, field, head, notice, panel} from "../base/parts.js";
 import {ifAllowed} from "../base/rights.js";
 import {operationForm} from "./paths/operation.js";
 import {placeOf} from "./paths/place.js";
@@ -36,16 +37,23 @@ function disabling(api, name, {loses, list}) {
   return h("form", null, h("p", null, loses), field(["Type ", h("code", null, name), " to confirm"], typed), h("div", {className: "actions"}, disable, said));
 }
 
+const halfDisabled = place => notice("warn", h("p", null, `${place} ${BEING_DISABLED} Remove the cause, and disable it again.`),
+  h("div", {className: "actions"}, action("Show its leases", link("leases", place), {needs: `list sys/leases/lookup/${place}*`})));
+
 /** place: "secret/" or "auth/userpass/" */
-export default async function mountPage(place) {
-  const name = place.startsWith("auth/") ? "auth" : "secret";
+export default async function mountPage(given) {
+  const place = given.replace(/\/?$/, "/"), name = place.startsWith("auth/") ? "auth" : "secret";
   const side = SIDES[name];
   const path = place.slice(side.above.length), bare = path.replace(/\/$/, ""), api = side.api + bare;
-  const [{data: record}, all] = await Promise.all([read(`${api}/tune`), mounts()]);
-  const type = all[name][path]?.type;
+  const {type, tainted} = (await mounts())[name][path] ?? {}, removal = ifAllowed(`delete ${api}`, panel(`Disable ${path}`, disabling(api, bare, side)));
+  if (tainted) return [head(`Settings of ${path}`, {trail: [side.list]}), halfDisabled(place), removal];
+  const {data: record} = await read(`${api}/tune`).catch(async error => {
+    if (error.status !== 403) await usableMount(place); // it has the better words for a mount that is missing
+    throw error;
+  });
   return [
     head(`Settings of ${path}`, {trail: [side.list], about: side.kinds[type]?.title ?? type, actions: action("All settings", link("paths", place), {image: "sliders"})}),
     await settings(side, bare, type, record),
-    ifAllowed(`delete ${api}`, panel(`Disable ${path}`, disabling(api, bare, side))),
+    removal,
   ];
 }

@@ -4,6 +4,7 @@ import {attempt, dataAt} from "../base/api.js";
 import {h, link} from "../base/dom.js";
 import {icon} from "../base/icons.js";
 import {listing, listView, longList} from "../base/list.js";
+import {usableMount} from "../base/mount.js";
 import {action, badge, copier, empty, head, notice, panel, problem, table} from "../base/parts.js";
 import {operationForm} from "./paths/operation.js";
 import {placeOf} from "./paths/place.js";
@@ -23,7 +24,9 @@ function rolesPanel(mount, roles, fallback) {
 }
 
 /** mount: "auth/oidc/" */
-export default async function oidcPage(mount) {
+export default async function oidcPage(given) {
+  const mount = given.replace(/\/?$/, "/");
+  await usableMount(mount, "oidc", "jwt");
   const [{value: record, refused}, roles] = await Promise.all([attempt(dataAt(`${mount}config`)), listing(`${mount}role`)]);
   return [
     head(mount.slice("auth/".length), {trail: [["Login methods", link("logins")]], about: "People log in at your identity provider.", actions: action("All settings", link("paths", mount), {image: "sliders"})}),

@@ -5,6 +5,7 @@ import {orElse, Refused} from "../base/api.js";
 import {h, link} from "../base/dom.js";
 import {hiddenValues} from "../base/hidden.js";
 import {filtered} from "../base/list.js";
+import {usableMount} from "../base/mount.js";
 import {action, empty, head, panel, problem, table} from "../base/parts.js";
 import {may} from "../base/rights.js";
 import {operationForm, propertiesOf, recordDeletion} from "./paths/operation.js";
@@ -14,7 +15,7 @@ import {capitalized, nounOf, titleOf} from "./paths/wording.js";
 
 const NEEDS = {get: ["read", "list"], post: ["write"], patch: ["patch"], delete: ["delete"]};
 const VERBS = Object.keys(NEEDS);
-const ONLY_CREATES = /^(sys \/(mounts|auth)\/\{path\}|transit \/keys\/\{name\})$/; // other paths change what these have made
+const ONLY_CREATES = /^(sys \/(mounts|auth)\/\{path\}|transit \/keys\/\{name\}|ssh \/config\/ca)$/; // other paths change what these have made
 
 const isOpenToAll = item => item["x-vault-unauthenticated"];
 
@@ -103,4 +104,8 @@ async function resource(mount, at, begin, names) {
 }
 
 /** at: the path as its description has it, with what its names stand for beside it; verb: what to begin with. */
-export default (mount, {at, verb, ...names}) => (at ? resource(mount, at, verb, names) : index(mount || "sys/"));
+export default async function pathsPage(given, {at, verb, ...names}) {
+  const mount = (given || "sys").replace(/\/?$/, "/");
+  if (mount !== "sys/" && mount !== "identity/") await usableMount(mount);
+  return at ? resource(mount, at, verb, names) : index(mount);
+}

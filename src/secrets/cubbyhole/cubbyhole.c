@@ -107,7 +107,8 @@ static const struct route routes[] = {
     {"", OP_DELETE, cubbyhole_remove, 0, NULL, NULL, NULL},
     {"*path", OP_LIST, cubbyhole_keys, 0, "List this token's keys in a directory.", keys_fields, NULL},
     {"*path", OP_READ, cubbyhole_read, 0, "Read a secret of this token.", fields, NULL},
-    {"*path", OP_UPDATE, cubbyhole_write, 0, "Write a secret that only this token can read.", NULL, cubbyhole_exists},
+    {"*path", OP_UPDATE, cubbyhole_write, 0, "Write a secret that only this token can read.", NULL, cubbyhole_exists,
+     .loss = "What is stored there now is overwritten."},
     {"*path", OP_DELETE, cubbyhole_remove, 0, "Delete a secret of this token.", NULL, NULL},
     {0},
 };

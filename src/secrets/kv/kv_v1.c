@@ -104,7 +104,8 @@ const struct route kv_v1_routes[] = {
     {"*path", OP_SCAN, v1_scan, ROUTE_BLOCKS, "List all keys in a directory and its subdirectories.", kv_list_fields,
      NULL},
     {"*path", OP_READ, v1_read, 0, "Read a secret.", secret_fields, NULL},
-    {"*path", OP_UPDATE, v1_write, 0, "Write a secret.", NULL, v1_exists},
+    {"*path", OP_UPDATE, v1_write, 0, "Write a secret.", NULL, v1_exists,
+     .loss = "What is stored there now is overwritten."},
     {"*path", OP_DELETE, v1_delete, 0, "Delete a secret.", NULL, NULL},
     {0},
 };

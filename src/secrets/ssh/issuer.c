@@ -109,6 +109,21 @@ static int keep(struct request *req, json_t *issuer, const char *name, bool is_d
     return rc == OK ? item_make_default(req, &ssh_issuers, issuer, !is_default) : rc;
 }
 
+/*
+ * Hosts trust only the present CA, so a set-up script that runs twice must not put another in its place. Vault refuses
+ * that too, with the first part of this message.
+ */
+static int check_no_default(struct request *req)
+{
+    json_t *config;
+    int rc = item_config(req, &ssh_issuers, &config);
+    if (rc != OK || json_str(config, "default", "")[0] == '\0')
+        return rc;
+    return fail(req, ERR_INVALID,
+                "keys are already configured; delete them before reconfiguring. To change to another CA without "
+                "losing this one, add it with issuers/import, and then set the default in config/issuers");
+}
+
 /* config/ca makes it the default one; issuers/import if it is told to, or there is no other. */
 int ssh_ca_write(struct request *req)
 {
@@ -125,6 +140,8 @@ int ssh_ca_write(struct request *req)
         return rc;
     request_own(req, pair);
     rc = find_same(req, &public, &known);
+    if (rc == OK && known == NULL && !is_import)
+        rc = check_no_default(req);
     if (rc == OK && known == NULL)
         rc = keep(req, pair, name, !is_import || field_bool(req, "set_default", false));
     if (rc != OK)

@@ -22,18 +22,22 @@ static const struct route routes[] = {
 
     /* Who signs. */
     {"config/ca", OP_READ, ssh_issuer_read, 0, "Read the default issuer.", NULL, NULL},
-    {"config/ca", OP_UPDATE, ssh_ca_write, 0, "Generate or import an issuer and make it the default.", ssh_ca_fields,
+    {"config/ca", OP_UPDATE, ssh_ca_write, 0, "Generate or import the default issuer, if there is none.", ssh_ca_fields,
      NULL},
-    {"config/ca", OP_DELETE, ssh_ca_delete, 0, "Delete all issuers and their keys.", NULL, NULL},
+    {"config/ca", OP_DELETE, ssh_ca_delete, 0, "Delete all issuers and their keys.", NULL, NULL,
+     .loss = "The private keys of all CAs are lost for good. Every server must be set up for a new CA.",
+     .is_grave = true},
     {"config/issuers", OP_READ, ssh_default_read, ROUTE_CONFIG, "Read which issuer is the default.", NULL, NULL},
-    {"config/issuers", OP_UPDATE, ssh_default_write, 0, "Set the default issuer.", ssh_default_fields, NULL},
+    {"config/issuers", OP_UPDATE, ssh_default_write, 0, "Set the default issuer.", ssh_default_fields, NULL,
+     .loss = "Another CA signs from now on. Servers that do not trust it refuse new certificates."},
     {"issuers/", OP_LIST, ssh_issuer_list, 0, "List the issuers.", list_fields, NULL},
     {"issuers/import", OP_UPDATE, ssh_ca_write, 0, "Generate or import an additional issuer.", ssh_import_fields, NULL},
     {"issuers/import/:issuer_name", OP_UPDATE, ssh_ca_write, 0,
      "Generate or import an additional issuer with the given name.", ssh_import_fields, NULL},
     {"issuer/:issuer_ref", OP_READ, ssh_issuer_read, ROUTE_CONFIG, "Read an issuer.", NULL, NULL},
     {"issuer/:issuer_ref", OP_UPDATE, ssh_issuer_write, 0, "Rename an issuer.", ssh_issuer_fields, NULL},
-    {"issuer/:issuer_ref", OP_DELETE, ssh_issuer_delete, 0, "Delete an issuer and its key.", NULL, NULL},
+    {"issuer/:issuer_ref", OP_DELETE, ssh_issuer_delete, 0, "Delete an issuer and its key.", NULL, NULL,
+     .loss = "The private key of this CA is lost for good.", .is_grave = true},
 
     /* What hosts need in order to believe one. */
     {"public_key", OP_READ, ssh_issuer_public, ROUTE_UNAUTH, "Read the default issuer's public key, as plain text.",

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What the route tables say of themselves: ?help=1, path-help, and the OpenAPI document."""
 import json
+import re
 
 import pytest
 
@@ -118,3 +119,11 @@ def test_path_help_on_the_command_line(mounted):
     as_json = mounted.cli("path-help", "-format=json", "sys/tools/hash", token=token)
     assert "/tools/hash" in json.loads(as_json.stdout)["paths"]
     assert mounted.cli("path-help", "nothing/here", token=token).returncode == 2
+
+
+def test_an_operation_that_is_named_for_destroying_says_what_is_lost(mounted):
+    harmless = re.compile(r"/rotate/((keyring/)?config|root/|recovery/)|/root/rotate/|/soft-delete-restore$|/(token|leases)/tidy$|/tidy-cancel$")
+    destroys = re.compile(r"[/-](destroy|delete|revoke|tidy|trim|seal|rotate|restore|replace|remount|merge|move|remove|lock|force)($|[/-])")
+    losses = {path: item["post"]["x-coffer-loss"] for path, item in document(mounted.root)["paths"].items() if "post" in item}
+    assert [path for path, loss in losses.items() if not loss and destroys.search(path) and not harmless.search(path) and "/config/" not in path and "unlock" not in path] == []
+    assert losses["/sys/storage/raft/snapshot"]["grave"] is True and losses["/sys/seal"]["grave"] is False and losses["/sys/tools/hash"] is False

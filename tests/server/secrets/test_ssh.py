@@ -112,7 +112,7 @@ class Sshd:
 @pytest.mark.skipif(not os.path.exists("/usr/sbin/sshd") or os.getuid() != 0, reason="sshd wants to be root's")
 @pytest.mark.parametrize("issuer", KINDS)
 def test_a_host_and_who_logs_in_believe_each_other_by_their_certificates_alone(root, ssh, tmp_path, issuer):
-    root.write(f"{ssh}/config/ca", key_type=issuer).ok(200)
+    root.write(f"{ssh}/issuers/import", key_type=issuer, set_default=True).ok(200)
     trusted = root.read(f"{ssh}/public_key").ok(200).raw.decode()
     host_key, mine = new_key(tmp_path, name="host"), new_key(tmp_path, name="mine")
     host = root.write(new_role(root, ssh, "hosts", allow_host_certificates=True, allowed_domains="*"), public_key=public(host_key),
@@ -300,6 +300,15 @@ def test_a_private_key_that_cannot_sign_for_the_public_one_is_refused(root, ssh,
         private = key.read_text()
     private = {"cut": private[:200] + private[-40:], "nonsense": "nonsense"}.get(change, private)
     root.write(f"{ssh}/config/ca", public_key=public(key), private_key=private).refused(400, "key")
+
+
+@pytest.mark.coffer_only
+def test_a_second_write_to_config_ca_does_not_replace_the_ca(root, ssh):
+    key = root.read(f"{ssh}/config/ca").ok(200).data["public_key"]
+    root.write(f"{ssh}/config/ca", key_type="ed25519").refused(400, "keys are already configured; delete them before reconfiguring")
+    assert root.read(f"{ssh}/config/ca").data["public_key"] == key and len(root.list(f"{ssh}/issuers").data["keys"]) == 1
+    root.delete(f"{ssh}/issuer/default").ok()
+    assert root.write(f"{ssh}/config/ca", key_type="ed25519").ok(200).data["public_key"] != key
 
 
 def test_a_private_key_with_a_public_part_that_is_not_its_own_is_refused(root, ssh):

@@ -372,6 +372,7 @@ DONE_ELSEWHERE = {
     "pages/approvals/actions:collecting": "test_a_secret_is_shown_only_after_asking_approval_and_collecting",
     "pages/approvals/actions:denying": "test_an_approver_sees_reason_and_parameters_as_text_and_denies_with_a_reason",
     "pages/people/credentials:revocableRow": "test_a_leavers_certificate_is_named_and_revoked_alone",
+    "pages/login:offerToOpen": "test_a_wrapping_token_in_the_login_form_stays_unused_until_it_is_opened",
     "pages/account:passwordForm": "test_people_change_their_own_password",
     "pages/people/authenticators:methodRow": "test_an_administrator_unlocks_a_person_and_replaces_their_authenticator",
     "pages/people/authenticators:confirmation": "test_a_key_counts_only_once_a_code_has_confirmed_it",

@@ -5,6 +5,7 @@ import {ask} from "../../base/api.js";
 import {go, h, link} from "../../base/dom.js";
 import {createForm, editForm, form, refuseChanged, saved} from "../../base/form.js";
 import {announce} from "../../base/messages.js";
+import {shownOnce} from "../../base/once.js";
 import {button, notice, sure} from "../../base/parts.js";
 import {homeOf, isRecord, onlyChanges, pathIn, patternOf, recordAt} from "./place.js";
 import {isEmpty, isSecret, schemaInput, schemaInputs} from "./schema.js";
@@ -24,8 +25,8 @@ const RESETTING = [
   [/^auth\/(jwt|oidc) \/config$/, "oidc_discovery_url", ["oidc_discovery_ca_pem", "oidc_client_id"]],
   [/^auth\/(jwt|oidc) \/config$/, "jwks_url", ["jwks_ca_pem"]],
 ];
-const REPLACES_SECRET = /^(totp \/keys\/|auth\/cert \/crls\/|kv (?!\/metadata\/|\/config$))/; // a write overwrites a secret that the form does not show
-const IS_DESTRUCTIVE = /(^|[/-])(destroy|delete|revoke|tidy|trim|seal|step-down|remove-peer|rotate|rotate-root|rotate-role|restore|remount|merge|move|lock|snapshot|snapshot-force|password)($|[/-])/;
+const SHOWN_ONCE = /^(private_key|secret_id|keys_base64|key_shares|barcode|url|otp|encoded_token|token|key|password|plaintext)$/; // in the response to a write
+const SOUNDS_DESTRUCTIVE = /(^|[/-])(destroy|delete|revoke|tidy|trim|seal|step-down|remove-peer|rotate|rotate-root|rotate-role|restore|remount|merge|move|lock|snapshot|snapshot-force|password)($|[/-])/;
 
 export function propertiesOf({kind, at, item}, verb) {
   const {parameters = [], requestBody} = item[verb], {properties = {}, required = []} = Object.values(requestBody?.content ?? {})[0]?.schema ?? {};
@@ -48,11 +49,21 @@ function whatOf(place) {
   return nounOf(at) ? `the ${nounOf(at)} ${names[item.parameters.at(-1).name]}` : `the record ${pathIn(mount, at, names)}`;
 }
 
-/** Asks for confirmation. If much would be lost, the user must type the name. */
-function confirmDeletion({item, preset}, path) {
-  const isMount = /^sys\/(mounts|auth|namespaces)\/[^/]+(\/[^/]+)*$/.test(path) && !path.endsWith("/tune"), {summary} = item.delete;
-  const about = isMount ? "Everything that is stored there is deleted with it, and its credentials are revoked." : preset.deletion ?? summary;
-  return sure(`Delete ${path}?`, {verb: "Delete", about, typed: (isMount || summary.includes("all its versions")) && path.replace(/^sys\/\w+\//, "")});
+/** Returns {description, grave} if an operation replaces or destroys something. A plugin does not say so, and is judged by the path. */
+const lossOf = ({at, item}, verb) => item[verb]["x-coffer-loss"] ?? (verb !== "get" && SOUNDS_DESTRUCTIVE.test(at) && {description: item[verb].summary});
+
+/** Asks for confirmation. If much would be lost, the user must type the path, or the name of a mount or namespace. */
+const confirmed = (question, verb, {description, grave}, path) => sure(question, {verb, about: description, typed: grave && path.replace(/^sys\/(mounts|auth|namespaces)\//, "")});
+
+const confirmDeletion = ({item, preset}, path) =>
+  confirmed(`Delete ${path}?`, "Delete", item.delete["x-coffer-loss"] || {description: preset.deletion ?? item.delete.summary}, path);
+
+/** Renders a response, and guards it if it has credentials or keys that no read returns again. */
+function responseView(answer, {verb, path, item}) {
+  const data = answer?.data ?? answer ?? {}, view = answerView(answer, item);
+  const isIssued = (answer?.lease_id || answer?.auth || answer?.wrap_info) && !/\/renew\b/.test(path);
+  const hasSecret = verb !== "get" && !/\/(decrypt|lookup)\b/.test(path) && Object.keys(data).some(name => data[name] && SHOWN_ONCE.test(name));
+  return isIssued || hasSecret ? shownOnce(`the response of ${path}`, view) : view;
 }
 
 function nameInputs(place, {areOptional, initial} = {}) {
@@ -66,16 +77,17 @@ function nameInputs(place, {areOptional, initial} = {}) {
 /** Returns a form that sends the typed values and shows the response. */
 async function requestForm(verb, place) {
   const {mount, at, item, names} = place, operation = item[verb], last = item.parameters?.at(-1)?.name;
-  const lists = operation.parameters?.find(one => one.name === "list");
+  const lists = operation.parameters?.find(one => one.name === "list"), loss = lossOf(place, verb);
   const send = async (values, query) => {
     const [typed, given] = split(values), all = {...names, ...typed}, path = pathIn(mount, at, all);
     if (verb === "delete") await confirmDeletion(place, path);
-    else if (verb !== "get" && IS_DESTRUCTIVE.test(at)) await sure(`Send this to ${path}?`, {about: operation.summary, verb: "Send"});
+    else if (loss) await confirmed(`Send this to ${path}?`, "Send", loss, path);
     const answer = await ask(verb.toUpperCase(), path, operation.requestBody ? {body: given} : {query: {...given, ...query}});
-    return answerView(answer, key => last && link("paths", mount, {...all, at, [last]: (query ? all[last] ?? "" : "") + key}));
+    return responseView(answer, {verb, path, item: key => last && link("paths", mount, {...all, at, [last]: (query ? all[last] ?? "" : "") + key})});
   };
   const named = await nameInputs(place, {areOptional: lists}), listed = h("div");
   const list = async () => listed.replaceChildren(await send(Object.fromEntries(named.map(input => [input.name, input.read()])), {list: "true"}));
+  for (const {element} of named) element.addEventListener("input", () => listed.replaceChildren());
   return [form({
     name: verb, verb: verbOf(operation.summary, at), className: "", fields: [named, await schemaInputs(place, propertiesOf(place, verb))],
     submit: values => send(values, lists?.required && {list: "true"}),
@@ -105,7 +117,7 @@ async function creationForm(place) {
   return createForm({name: "post", verb: preset.verb ?? (nounOf(at) ? "Create" : "Save"), className: "", cancel: home, needs: `write ${patternOf(mount, at, names)}`,
     fields: [named, await schemaInputs(place, propertiesOf(place, "post"), preset, named)], what: values => whatOf(made(values)), path, href,
     send: values => sendValues(place, split(values)[1], null, body => ask("POST", path(values), {body})),
-    done: async (values, answer) => (await saysMore(answer, made(values)) ? answerView(answer) : go(preset.next?.(made(values)) ?? home ?? href(values))), ...preset.creation});
+    done: async (values, answer) => (await saysMore(answer, made(values)) ? responseView(answer, {verb: "post", path: path(values)}) : go(preset.next?.(made(values)) ?? home ?? href(values))), ...preset.creation});
 }
 
 /** A plugin does not declare whether a write replaces the whole record, so that is assumed. It may return a placeholder for a secret. */
@@ -122,8 +134,8 @@ function endangered(place, changes, theirs) {
 }
 
 /** Asks for confirmation if a write would lose a value that cannot be sent again, because no read returns it. */
-async function confirmLoss({kind, at}, path, changes, theirs) {
-  if (REPLACES_SECRET.test(`${kind} ${at}`)) await sure(`Replace ${path}?`, {about: "What is stored there now is overwritten.", verb: "Replace"});
+async function confirmLoss({"x-coffer-loss": loss}, path, changes, theirs) {
+  if (loss) await confirmed(`Replace ${path}?`, "Replace", loss, path);
   if (changes.kubernetes_host && theirs.token_reviewer_jwt_set && !changes.token_reviewer_jwt)
     await sure("Remove the reviewer's token?", {about: "It is not sent to another address. To keep it, enter it again.", verb: "Save without it"});
 }
@@ -145,7 +157,7 @@ function secretsWarning(place, verb) {
 async function changeForm(verb, place) {
   const path = pathIn(place.mount, place.at, place.names);
   const save = (typed, theirs) => sendValues(place, typed, theirs, async changes => {
-    await confirmLoss(place, path, changes, theirs);
+    await confirmLoss(place.item[verb], path, changes, theirs);
     const send = kept => ask(verb.toUpperCase(), path, {body: {...kept, ...changes}});
     return send(verb === "post" && endangered(place, changes, theirs)).catch(error => confirmPartial(place.item[verb], error).then(send));
   });

@@ -233,6 +233,13 @@ static const char *method_of(enum operation operation)
 
 /* ---- Operations ---- */
 
+/* False says that nothing is lost. A plugin's operations say neither, so a client has to guess for them. */
+static json_t *loss_of(const struct route *route)
+{
+    return route->loss != NULL ? json_pack("{s:s, s:b}", "description", route->loss, "grave", route->is_grave)
+                               : json_false();
+}
+
 static json_t *new_operation(json_t *document, const struct route *routes, const struct route *route, const char *path,
                              const char *tag, const json_t *captured)
 {
@@ -246,6 +253,8 @@ static json_t *new_operation(json_t *document, const struct route *routes, const
                             json_pack("{s:{s:{s:o}}}", "content", media, "schema", body_schema(route, captured)));
     else
         json_object_set_new(operation, "parameters", query_parameters(routes, route, captured));
+    if (operation_writes(route->operation))
+        json_object_set_new(operation, "x-coffer-loss", loss_of(route));
     return operation;
 }
 
