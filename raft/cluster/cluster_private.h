@@ -534,6 +534,7 @@ struct cluster_capture {
     uint64_t to, term;
     struct store_view *view;
     struct buf header;
+    bool can_wait; /* requests get the processor and the disk first */
 };
 #define SNAPSHOT_FOR_REPAIR UINT8_MAX /* in a header, where a message has its version */
 void cluster_snapshot_captured(struct cluster *cluster, struct task *task);

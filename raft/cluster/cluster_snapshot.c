@@ -6,7 +6,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 
+#include "base/file.h"
 #include "base/job.h"
 #include "base/log.h"
 #include "raft/cluster/cluster_private.h"
@@ -16,6 +18,7 @@
 #define PAUSE_MAX_MS 300000
 #define COMPLAIN_MS  60000
 #define SILENT_MS    5000
+#define NICENESS     10
 
 /* ---- Whether to send ---- */
 
@@ -88,10 +91,19 @@ static bool is_current(struct cluster *cluster, const struct cluster_capture *ca
            (capture->term == CAPTURE_FOR_REPAIR || (standing.leader == cluster->id && standing.term == capture->term));
 }
 
+/* Any other node that needs the state is a voter which the cluster lacks until the state has arrived. */
+static bool never_votes(struct cluster *cluster, uint64_t id)
+{
+    const struct raft_server *server = driver_member(cluster->driver, id);
+    struct member member;
+    return server != NULL && member_parse(server->address, &member) == OK && member.non_voter;
+}
+
 void cluster_snapshot_captured(struct cluster *cluster, struct task *task)
 {
     struct cluster_capture *capture = (struct cluster_capture *)task;
     const char *node_id = cluster->driver == NULL ? NULL : cluster_node_of(cluster, capture->to);
+    capture->can_wait = node_id != NULL && never_votes(cluster, capture->to);
     if (capture->view != NULL && node_id != NULL && is_current(cluster, capture) && cluster->net != NULL &&
         !cluster->net_closing && is_ready_for(cluster, node_id, capture) &&
         net_send_snapshot(cluster->net, node_id, capture->header.data, capture->header.len, capture)) {
@@ -105,7 +117,12 @@ int cluster_snapshot_write(void *ctx, void *snapshot, int (*emit)(void *arg, con
                            struct err *err)
 {
     (void)ctx;
-    return store_export(((struct cluster_capture *)snapshot)->view, emit, arg, err);
+    const struct cluster_capture *capture = snapshot;
+    if (capture->can_wait) {
+        setpriority(PRIO_PROCESS, 0, NICENESS); /* of this thread alone, which ends with the transfer */
+        file_yield_disk(true);
+    }
+    return store_export(capture->view, emit, arg, err);
 }
 
 void cluster_snapshot_sent(void *ctx, const char *node_id, void *snapshot, int rc)

@@ -6,17 +6,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/resource.h>
 
 #include "base/clock.h"
-#include "base/file.h"
 #include "base/log.h"
 #include "raft/identity/identity.h"
 #include "raft/net/net_stream.h"
 
 #define PROGRESS_MS 60000  /* a disk may be slow, but not this slow */
 #define TAKEN_MS    300000 /* for the receiver to write the chunks that are still in buffers */
-#define NICE        10     /* who sends a request waits for its answer; nobody waits for a snapshot like that */
 #define STALLED_MS  30000  /* as NET_DEAD_MS, with room for a receiver whose disk lags */
 
 struct transfer {
@@ -190,8 +187,6 @@ static void *run(void *arg)
     struct transfer *transfer = arg;
     int64_t began = clock_steady_ms();
     pthread_setname_np(pthread_self(), "snapshot");
-    setpriority(PRIO_PROCESS, 0, NICE); /* of this thread alone */
-    file_yield_disk(true);
     transfer->rc = transfer->outgoing ? send_all(transfer) : receive_all(transfer);
     const char *way = transfer->outgoing ? "to" : "from";
     if (transfer->rc == OK)

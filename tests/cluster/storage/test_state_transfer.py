@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """A node that needs the whole state gets it once."""
+import os
 import pathlib
 import time
 from typing import Any
@@ -46,6 +47,24 @@ def hold_transfer(standby: Node, gate: pathlib.Path) -> None:
     standby.env["COFFER_FAILPOINTS"] = f"store.import_chunk=hold:{gate}"
     standby.start()
     wait_for("the transfer has begun", lambda: RECEIVING in standby.process.text_since_start())
+
+
+def transfer_niceness(node: Node) -> list[int]:
+    """How much nicer than the node's main thread each thread is that transfers the state."""
+    pid = node.process.pid
+    threads = [int(task.name) for task in pathlib.Path(f"/proc/{pid}/task").iterdir() if (task / "comm").read_text() == "snapshot\n"]
+    return [os.getpriority(os.PRIO_PROCESS, thread) - os.getpriority(os.PRIO_PROCESS, pid) for thread in threads]
+
+
+@pytest.mark.parametrize("votes", [True, False])
+def test_only_the_state_for_a_non_voter_is_sent_at_a_low_priority(nodes: Any, tmp_path: pathlib.Path, votes: bool) -> None:
+    cluster, standby = left_behind(nodes)
+    if not votes:
+        cluster.root.write("sys/storage/raft/demote", server_id=standby.name).ok()
+    hold_transfer(standby, tmp_path / "gate")
+    wait_for("the sender has its priority", lambda: [nicer > 0 for nicer in transfer_niceness(cluster.wait_leader())] == [not votes])
+    assert transfer_niceness(standby) == [0]
+    (tmp_path / "gate").unlink()
 
 
 def test_a_transfer_outlasts_a_change_of_leader(nodes: Any, tmp_path: pathlib.Path) -> None:
