@@ -13,7 +13,7 @@ coffer_layer(coffer_cli
             command/policy_access.c data/document.c data/dotenv_format.c data/dotenv_parse.c data/unicode.c data/yaml_parse.c
             client/pending.c output/field.c output/printable.c command/approval.c command/whoami.c help/complete_server.c help/complete_values.c
             audit/coverage.c audit/entry.c audit/exposure.c audit/files.c audit/filter.c audit/independent.c audit/kv_access.c audit/lines.c audit/merge.c
-            audit/client.c audit/copies.c audit/expiring.c audit/moves.c audit/report.c audit/search.c audit/unused.c audit/used_paths.c audit/values.c
+            audit/client.c audit/copies.c audit/expiring.c audit/moves.c audit/report.c audit/search.c audit/skim.c audit/unused.c audit/used_paths.c audit/values.c
             run/aws_cache.c run/aws_credentials.c run/child.c run/descendants.c run/environment.c run/files.c
             run/guardian.c run/lease.c run/manifest.c run/reference.c run/run.c run/secrets.c run/session.c run/supervisor.c
             run/aws_profile.c run/env_file.c run/expand.c run/folder.c run/start.c run/template.c run/watch_policy.c

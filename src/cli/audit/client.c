@@ -8,6 +8,12 @@
 #define TOKEN_CREATE "auth/token/create"
 #define UNWRAP       "sys/wrapping/unwrap"
 
+static void add_names(struct log_client *client, const json_t *names)
+{
+    for (size_t i = 0; i < json_array_size(names); i++)
+        string_set_add(&client->names, cli_text(json_array_get(names, i)));
+}
+
 void log_client_init(struct log_client *client, struct cli *cli, struct coverage *coverage)
 {
     *client = (struct log_client){.cli = cli,
@@ -16,7 +22,9 @@ void log_client_init(struct log_client *client, struct cli *cli, struct coverage
                                   .display_names = option_list(cli, "display-name"),
                                   .logins = cli_keep(cli, json_array()),
                                   .related = cli_keep(cli, json_object()),
-                                  .tokens = cli_keep(cli, json_object())};
+                                  .names.members = cli_keep(cli, json_object()),
+                                  .tokens.members = cli_keep(cli, json_object())};
+    add_names(client, client->display_names);
 }
 
 /* ---- Asking the server ---- */
@@ -74,7 +82,10 @@ int log_client_add_entity(struct log_client *client, const char *text)
     }
     bool is_known = json_object_size(json_map_at(found, "entities")) > 0 ||
                     (json_object_size(json_map_at(found, "related")) > 0 && !entity_is_id(text));
-    return rc == OK && is_known ? add_found(client, text, found) : add_record(client, text);
+    int code = rc == OK && is_known ? add_found(client, text, found) : add_record(client, text);
+    add_names(client, client->entities);
+    add_names(client, client->logins);
+    return code;
 }
 
 /* ---- Entries ---- */
@@ -122,40 +133,52 @@ static bool has_their_secret_id(const struct log_client *client, const struct lo
  * it. They do not name its creator either, if the creator has no entity or the log is old. For the unwrap of an
  * approved request, adds the request ID by which the entries of the execution refer to it.
  */
-static void add_new_token(json_t *tokens, const struct log_entry *entry)
+static void add_new_token(struct string_set *tokens, const struct log_entry *entry)
 {
     const char *token = *entry->new_token != '\0' ? entry->new_token : entry->wrapped_accessor;
     if (*token != '\0' &&
         (strncmp(entry->local_path, TOKEN_CREATE, strlen(TOKEN_CREATE)) == 0 || strcmp(entry->local_path, UNWRAP) == 0))
-        json_object_set(tokens, token, json_true());
+        string_set_add(tokens, token);
     if (log_entry_starts_execution(entry) && *entry->request_id != '\0')
-        json_object_set(tokens, entry->request_id, json_true());
+        string_set_add(tokens, entry->request_id);
 }
 
-bool log_tokens_follow(json_t *tokens, struct log_entry *entry)
+bool log_tokens_follow(struct string_set *tokens, struct log_entry *entry)
 {
     const char *recipient =
         strcmp(entry->local_path, UNWRAP) == 0 ? log_entry_string(entry, entry->request_data, "recipient_token") : "";
-    if (*entry->new_token != '\0' && json_object_get(tokens, entry->new_accessor) != NULL)
-        json_object_set(tokens, entry->new_token, json_true());
-    if (*entry->token != '\0' && json_object_get(tokens, entry->accessor) != NULL)
-        json_object_set(tokens, entry->token, json_true());
-    if (json_object_get(tokens, entry->token) == NULL && json_object_get(tokens, recipient) == NULL &&
-        json_object_get(tokens, entry->approval.unwrap_id) == NULL)
+    if (*entry->new_token != '\0' && string_set_has(tokens, entry->new_accessor))
+        string_set_add(tokens, entry->new_token);
+    if (*entry->token != '\0' && string_set_has(tokens, entry->accessor))
+        string_set_add(tokens, entry->token);
+    if (!string_set_has(tokens, entry->token) && !string_set_has(tokens, recipient) &&
+        !string_set_has(tokens, entry->approval.unwrap_id))
         return false;
     add_new_token(tokens, entry);
     return true;
 }
 
+bool log_client_is_any(const struct log_client *client)
+{
+    return json_array_size(client->entities) + json_array_size(client->display_names) == 0;
+}
+
+/* An empty name matches the entries that have none. */
+bool log_client_is_mentioned(const struct log_client *client, const struct log_entry *entry)
+{
+    const struct string_set *sets[] = {&client->names, &client->tokens, NULL};
+    return string_set_has(&client->names, "") || skim_mentions(entry->text, sets);
+}
+
 bool log_client_matches(struct log_client *client, struct log_entry *entry)
 {
-    if (json_array_size(client->entities) + json_array_size(client->display_names) == 0)
+    if (log_client_is_any(client))
         return true;
     bool is_match = is_selected(client, entry->entity_id, entry->display_name) ||
-                    log_tokens_follow(client->tokens, entry) || is_any_selected(client, entry->created_by) ||
+                    log_tokens_follow(&client->tokens, entry) || is_any_selected(client, entry->created_by) ||
                     is_any_selected(client, entry->received_by) || has_their_secret_id(client, entry);
     if (is_match && !json_list_has(client->entities, entry->new_entity_id))
-        add_new_token(client->tokens, entry);
+        add_new_token(&client->tokens, entry);
     return is_match;
 }
 

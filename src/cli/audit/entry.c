@@ -3,9 +3,11 @@
 
 #include "base/clock.h"
 #include "base/utf8.h"
+#include "cli/audit/skim.h"
 
 #define ENTRY_START  "{\"auth\":"
-#define ATTEMPTS_MAX 8 /* attempts to find an entry after a torn one on the same line */
+#define ENTRY_TAIL   ",\"sequence\":" /* after it come only the time and the type */
+#define ATTEMPTS_MAX 8                /* attempts to find an entry after a torn one on the same line */
 #define VALUES_MAX   (1 << 22)
 
 struct member {
@@ -118,10 +120,11 @@ static const char *read_string(struct log_entry *entry, struct json_walk *walk)
     return text;
 }
 
-static void read_object(struct log_entry *entry, struct json_walk *walk, const struct member *members)
+/* `opening` is the object's brace, or a comma to begin in its middle. */
+static void read_members(struct log_entry *entry, struct json_walk *walk, char opening, const struct member *members)
 {
     struct json_span name;
-    json_walk_take(walk, '{');
+    json_walk_take(walk, opening);
     while (json_walk_member(walk, &name)) {
         const struct member *member = members;
         while (member->name != NULL && (member->name[0] != name.text[0] || !json_span_is(name, member->name)))
@@ -135,28 +138,29 @@ static void read_object(struct log_entry *entry, struct json_walk *walk, const s
         else if (member->kind == SPAN)
             *(struct json_span *)field_of(entry, member) = json_walk_value(walk);
         else
-            read_object(entry, walk, member->members);
+            read_members(entry, walk, '{', member->members);
     }
 }
 
-static bool read_entry(struct log_entry *entry, const char *text, size_t len)
+/* Reads the entry's members from an offset on, at which a brace or a comma stands. */
+static bool read_entry(struct log_entry *entry, struct json_span text, size_t offset)
 {
-    struct json_walk walk = json_walk_of(text, len);
+    struct json_walk walk = json_walk_of(text.text + offset, text.len - offset);
     log_entry_close(entry);
-    *entry = (struct log_entry){.text = {text, len}};
+    *entry = (struct log_entry){.text = text, .is_skimmed = offset > 0};
     clear_strings(entry, entry_members);
-    read_object(entry, &walk, entry_members);
+    read_members(entry, &walk, text.text[offset], entry_members);
     entry->path = arena_join(&entry->arena, entry->namespace, entry->local_path, NULL);
     entry->time_ns = clock_parse_rfc3339(entry->time);
     return json_walk_is_done(&walk) && entry->time_ns > 0 && entry->sequence.number >= 0 &&
-           (strcmp(entry->type, "request") == 0 || strcmp(entry->type, "response") == 0);
+           (strcmp(entry->type, "request") == 0 || log_entry_is_response(entry));
 }
 
 bool log_entry_parse(struct log_entry *entry, const char *line, size_t len)
 {
     const char *end = line + len, *at = memmem(line, len, "{\"", 2);
     for (int attempt = 0; at != NULL && attempt < ATTEMPTS_MAX; attempt++) {
-        if (read_entry(entry, at, (size_t)(end - at))) {
+        if (read_entry(entry, (struct json_span){at, (size_t)(end - at)}, 0)) {
             entry->follows_torn = attempt > 0;
             return true;
         }
@@ -165,9 +169,24 @@ bool log_entry_parse(struct log_entry *entry, const char *line, size_t len)
     return false;
 }
 
+bool log_entry_skim(struct log_entry *entry, const char *line, size_t len)
+{
+    const char *start = memchr(line, '{', len), *last = memrchr(line, '{', len);
+    size_t to_last = start != NULL ? (size_t)(last - start) : 0, tail_len = strlen(ENTRY_TAIL);
+    if (to_last <= tail_len || start[1] != '"' || memcmp(last - tail_len, ENTRY_TAIL, tail_len) != 0)
+        return false;
+    struct json_span text = {start, (size_t)(line + len - start)};
+    return skim_is_plain(text) && read_entry(entry, text, to_last - tail_len) && entry->sequence.number > 0;
+}
+
 void log_entry_close(struct log_entry *entry)
 {
     arena_close(&entry->arena);
+}
+
+bool log_entry_is_response(const struct log_entry *entry)
+{
+    return strcmp(entry->type, "response") == 0;
 }
 
 bool log_entry_is_held(const struct log_entry *entry)
@@ -182,7 +201,7 @@ bool log_entry_starts_execution(const struct log_entry *entry)
 
 bool log_entry_succeeded(const struct log_entry *entry)
 {
-    return *entry->error == '\0' && strcmp(entry->type, "response") == 0 && !log_entry_is_held(entry);
+    return *entry->error == '\0' && log_entry_is_response(entry) && !log_entry_is_held(entry);
 }
 
 bool log_entry_is_device_test(const struct log_entry *entry)

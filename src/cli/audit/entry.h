@@ -32,12 +32,19 @@ struct log_entry {
         int64_t number; /* 0 in logs of older versions */
     } sequence;
     bool follows_torn; /* the line begins with a part of another entry */
+    bool is_skimmed;   /* only the text, sequence, time and type are set */
 };
 
 /* Returns false if the line has no complete entry. A prefix, such as syslog's, is skipped. */
 bool log_entry_parse(struct log_entry *entry, const char *line, size_t len);
+/*
+ * Reads only the end of the line, which is all that the coverage needs. Returns false, and the line must be parsed,
+ * unless it is plain (skim.h) and ends as the server writes it.
+ */
+bool log_entry_skim(struct log_entry *entry, const char *line, size_t len);
 void log_entry_close(struct log_entry *entry);
 
+bool log_entry_is_response(const struct log_entry *entry);
 /* Whether the entry is the response to a request that was held for approval, and not executed. */
 bool log_entry_is_held(const struct log_entry *entry);
 /* Whether it is the empty response to an unwrap of an approved request, which has entries of its own. */

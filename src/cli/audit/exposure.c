@@ -342,7 +342,7 @@ void exposure_add(struct exposure *exposure, struct log_entry *entry, const stru
     note_restore(exposure, entry);
     independent_add(&exposure->independent, entry, is_exposed);
     bool has_values = access->action == KV_READ || access->action == KV_WRITE || access->action == KV_PATCH;
-    if (is_exposed && !has_values && strcmp(entry->type, "response") == 0)
+    if (is_exposed && !has_values && log_entry_is_response(entry))
         used_paths_add(exposure->paths, entry);
     if (access->action != KV_NONE && access->action != KV_MOVE) {
         copies_add(&exposure->copies, entry, access);

@@ -96,7 +96,7 @@ static void add_needle(struct log_filter *filter, const char *text, size_t len)
     json_put_string(&quoted, text, len);
     json_array_append_new(filter->needles, json_string(buf_str(&quoted)));
     buf_close(&quoted);
-    json_object_setn(filter->tokens, text, len, json_true());
+    string_set_add(&filter->tokens, cli_printf(filter->cli, "%.*s", (int)len, text));
 }
 
 static int add_literal(struct log_filter *filter, const char *text, size_t len)
@@ -198,9 +198,9 @@ static bool matches_value(const struct log_filter *filter, const struct log_entr
  * recipient by token only. If -value is an accessor and the files lack the token's creation, the token is identified
  * only at its next request. Its earlier unwraps have then been missed, so a warning is added.
  */
-static bool matches_token(const struct log_filter *filter, struct log_entry *entry)
+static bool matches_token(struct log_filter *filter, struct log_entry *entry)
 {
-    bool is_match = log_tokens_follow(filter->tokens, entry);
+    bool is_match = log_tokens_follow(&filter->tokens, entry);
     if (!is_match && entry->received_by.len > 0)
         json_object_set(filter->recipients, log_entry_string(entry, entry->request_data, "recipient_token"),
                         json_true());
@@ -248,25 +248,44 @@ int log_filter_init(struct log_filter *filter, struct cli *cli, struct coverage 
                                   .recipients = cli_keep(cli, json_object()),
                                   .key_ids = cli_keep(cli, json_object())};
     if (option_flag(cli, "to-rotate") && option_is_set(cli, "value"))
-        filter->tokens = cli_keep(cli, json_object());
+        filter->tokens.members = cli_keep(cli, json_object());
     log_client_init(&filter->client, cli, coverage);
     return read_options(filter);
+}
+
+static bool has_wanted_type(const struct log_filter *filter, const struct log_entry *entry)
+{
+    return filter->takes_requests || log_entry_is_response(entry);
+}
+
+static bool is_in_period(const struct log_filter *filter, const struct log_entry *entry)
+{
+    return entry->time_ns >= filter->since_ns && entry->time_ns <= filter->until_ns;
+}
+
+/* A client's entries are needed at any time, since a token that it created before -since may be used afterwards. */
+bool log_filter_needs(const struct log_filter *filter, const struct log_entry *entry)
+{
+    if (!has_wanted_type(filter, entry))
+        return false;
+    return log_client_is_any(&filter->client) ? is_in_period(filter, entry)
+                                              : log_client_is_mentioned(&filter->client, entry);
 }
 
 int log_filter_test(struct log_filter *filter, struct log_entry *entry, const struct kv_access *access,
                     bool *ret_is_match)
 {
     *ret_is_match = false;
-    if ((!filter->takes_requests && strcmp(entry->type, "request") == 0) || log_entry_is_device_test(entry))
+    if (!has_wanted_type(filter, entry) || log_entry_is_device_test(entry))
         return EXIT_OK;
     bool is_client = log_client_matches(&filter->client, entry), is_path = matches_path(filter, entry, access);
-    bool is_in_scope = is_client && is_path && entry->time_ns >= filter->since_ns && entry->time_ns <= filter->until_ns;
-    if (!is_in_scope && filter->tokens == NULL)
+    bool is_in_scope = is_client && is_path && is_in_period(filter, entry);
+    if (!is_in_scope && filter->tokens.members == NULL)
         return EXIT_OK;
     bool needs_hashes =
         json_array_size(filter->values) > 0 && json_object_get(filter->key_ids, entry->sequence.key_id) == NULL;
     int code = needs_hashes ? hash_values(filter, entry) : EXIT_OK;
-    bool is_of_token = filter->tokens != NULL && matches_token(filter, entry);
+    bool is_of_token = filter->tokens.members != NULL && matches_token(filter, entry);
     *ret_is_match = code == EXIT_OK && is_in_scope && (is_of_token || matches_value(filter, entry));
     return code;
 }

@@ -30,17 +30,24 @@ static bool close_source(struct source *source)
     return is_whole;
 }
 
+/* Returns whether the line has an entry. Damage is reported once, even if the file is opened again. */
+static bool parse_line(struct source *source, const char *line, size_t len, struct coverage *coverage)
+{
+    bool is_entry = log_entry_parse(&source->entry, line, len), is_empty = len == 0 || (len == 1 && *line == '\r');
+    if (source->line > source->reported_line && (is_entry ? source->entry.follows_torn : !is_empty)) {
+        coverage_skip_line(coverage, source->path, source->line);
+        source->reported_line = source->line;
+    }
+    return is_entry;
+}
+
 static void read_next_entry(struct source *source, struct coverage *coverage)
 {
     const char *line;
     size_t len;
     while (lines_next(source->lines, &line, &len)) {
-        bool is_entry = log_entry_parse(&source->entry, line, len), is_empty = len == 0 || (len == 1 && *line == '\r');
-        if (++source->line > source->reported_line && (is_entry ? source->entry.follows_torn : !is_empty)) {
-            coverage_skip_line(coverage, source->path, source->line);
-            source->reported_line = source->line;
-        }
-        if (is_entry) {
+        source->line++;
+        if (log_entry_skim(&source->entry, line, len) || parse_line(source, line, len, coverage)) {
             source->next_ns = source->entry.time_ns;
             return;
         }
@@ -97,14 +104,24 @@ static struct source *oldest_source(struct source *sources, size_t n, int64_t *r
     return best;
 }
 
-static int merge_sources(struct source *sources, size_t n, struct coverage *coverage, merge_visit_fn *visit, void *arg,
-                         struct err *err)
+/* Returns false to stop the merge. What the visitor needs depends on the entries before, so it is asked only now. */
+static bool offer_entry(struct source *source, struct coverage *coverage, const struct merge_visitor *visitor)
+{
+    struct log_entry *entry = &source->entry;
+    bool is_needed = !entry->is_skimmed || visitor->needs(entry, visitor->arg);
+    if (is_needed && entry->is_skimmed && !parse_line(source, entry->text.text, entry->text.len, coverage))
+        return true;
+    return !coverage_add(coverage, entry, source->path) || !is_needed || visitor->visit(entry, visitor->arg);
+}
+
+static int merge_sources(struct source *sources, size_t n, struct coverage *coverage,
+                         const struct merge_visitor *visitor, struct err *err)
 {
     int64_t until_ns;
     for (struct source *source; (source = oldest_source(sources, n, &until_ns)) != NULL;) {
         int rc = source->lines == NULL ? open_source(source, coverage, err) : OK;
         while (rc == OK && source->next_ns != 0 && source->next_ns <= until_ns) {
-            if (coverage_add(coverage, &source->entry, source->path) && !visit(&source->entry, arg))
+            if (!offer_entry(source, coverage, visitor))
                 return OK;
             rc = advance_in_order(source, coverage, err);
         }
@@ -114,8 +131,8 @@ static int merge_sources(struct source *sources, size_t n, struct coverage *cove
     return OK;
 }
 
-int merge_logs(char *const *paths, size_t n, bool needs_order, struct coverage *coverage, merge_visit_fn *visit,
-               void *arg, struct err *err)
+int merge_logs(char *const *paths, size_t n, bool needs_order, struct coverage *coverage,
+               const struct merge_visitor *visitor, struct err *err)
 {
     struct source *sources = must_have(calloc(n, sizeof *sources));
     int rc = OK;
@@ -126,7 +143,7 @@ int merge_logs(char *const *paths, size_t n, bool needs_order, struct coverage *
             close_source(&sources[i]);
     }
     if (rc == OK)
-        rc = merge_sources(sources, n, coverage, visit, arg, err);
+        rc = merge_sources(sources, n, coverage, visitor, err);
     for (size_t i = 0; i < n; i++)
         close_source(&sources[i]);
     free(sources);

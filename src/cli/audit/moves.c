@@ -110,6 +110,11 @@ static bool mentions_move(const char *file)
     return is_found;
 }
 
+static bool may_show_move(const struct log_entry *entry, void *)
+{
+    return log_entry_is_response(entry);
+}
+
 static bool collect_move(struct log_entry *entry, void *moves)
 {
     struct kv_access access = kv_access_of(entry);
@@ -128,7 +133,8 @@ void moves_read_ahead(struct moves *moves, char *const *files, size_t n)
         has_moves = has_moves || mentions_move(files[i]);
     }
     struct coverage *coverage = coverage_new();
-    moves->is_complete = has_moves && merge_logs(files, n, true, coverage, collect_move, moves, &err) == OK;
+    const struct merge_visitor visitor = {may_show_move, collect_move, moves};
+    moves->is_complete = has_moves && merge_logs(files, n, true, coverage, &visitor, &err) == OK;
     coverage_free(coverage);
     json_object_clear(moves->paths);
     json_object_clear(moves->accessors);

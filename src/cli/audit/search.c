@@ -75,6 +75,15 @@ static void follow_moves(struct search *search, struct log_entry *entry, const s
     }
 }
 
+/* The reports, and the moves that -path follows, also depend on entries that do not match. */
+static bool needs_entry(const struct log_entry *entry, void *arg)
+{
+    const struct search *search = arg;
+    bool follows_secrets = search->unused != NULL || json_array_size(search->filter.patterns) > 0;
+    return search->exposure != NULL || (follows_secrets && log_entry_is_response(entry)) ||
+           log_filter_needs(&search->filter, entry);
+}
+
 static bool search_entry(struct log_entry *entry, void *arg)
 {
     struct search *search = arg;
@@ -126,6 +135,7 @@ static int search_files(struct search *search, struct err *err)
 {
     struct cli *cli = search->cli;
     struct log_files files = {0};
+    const struct merge_visitor visitor = {needs_entry, search_entry, search};
     int rc = OK;
     for (int i = 0; rc == OK && i < cli->argc; i++)
         rc = log_files_add(&files, cli->argv[i], &cli->arena, err);
@@ -134,7 +144,7 @@ static int search_files(struct search *search, struct err *err)
     if (rc == OK && option_is_set(cli, "path"))
         moves_read_ahead(&search->moves, files.paths, files.n);
     if (rc == OK)
-        rc = merge_logs(files.paths, files.n, search->exposure != NULL, search->coverage, search_entry, search, err);
+        rc = merge_logs(files.paths, files.n, search->exposure != NULL, search->coverage, &visitor, err);
     free(files.paths);
     return rc;
 }

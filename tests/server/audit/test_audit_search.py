@@ -7,6 +7,7 @@ import gzip
 import json
 import os
 import pathlib
+import random
 import re
 import subprocess
 import time
@@ -218,6 +219,38 @@ def test_damage_is_reported_and_the_rest_is_searched(scene: Scene, tmp_path: pat
     assert [warning.split(":")[1] for warning in found["coverage"]["warnings"]] == ["1", "4", "5"]
     (tmp_path / "cut.gz").write_bytes(gzip.compress(scene.node.audit_file.read_bytes())[:-30])
     assert "cut.gz is cut off" in scene.run(tmp_path / "cut.gz").stderr
+
+
+def busy_log(scene: Scene) -> list[str]:
+    """The person acts directly, through orphans that name no entity, and through a token that was handed over."""
+    began = scene.node.audit_file.stat().st_size
+    scene.expose("plain", key="a")
+    scene.expose("gr\u00fc\u00df", key="b")
+    orphan = scene.alice.within("", scene.alice.write("auth/token/create-orphan", policies=["all"]).ok().auth["client_token"])
+    wrapped = scene.admin.request("POST", "auth/token/create-orphan", {"policies": ["all"]}, headers=WRAPPED).ok().json["wrap_info"]["token"]
+    handed_over = scene.alice.within("", orphan.write("sys/wrapping/unwrap", token=wrapped).ok().auth["client_token"])
+    for client in (scene.admin, orphan, handed_over, scene.admin):
+        client.read(f"{scene.kv}/data/plain").ok()
+    return scene.node.audit_file.read_bytes()[began:].decode().splitlines()
+
+
+def torn(lines: list[str], chance: random.Random) -> str:
+    """Some lines lose their beginning, and some their end with the newline."""
+    return "".join(chance.choices([f"{line}\n", line[:chance.randrange(len(line))], f"{line[chance.randrange(len(line)):]}\n"], [8, 1, 1])[0]
+                   for line in lines)
+
+
+@pytest.mark.sanitized
+def test_skipping_the_lines_that_cannot_match_changes_no_result_and_hides_no_damage(scene: Scene) -> None:
+    lines, pipe = busy_log(scene), [pathlib.Path("-")]
+    since = f"-since={json.loads(lines[-6])['time']}"
+    choices = [[f"-entity={scene.entity}"], [f"-entity={scene.entity}", since], [f"-entity={scene.entity}", "-requests"], [since], ["-display-name="],
+               [f"-display-name={scene.kv}-alice"], ["-display-name=root"], [f"-path={scene.kv}/plain", since]]
+    assert scene.paths(*choices[1])[-2:] == ["data/plain", "data/plain"]
+    for seed, options in enumerate(choices * 3):
+        log = torn(lines, random.Random(seed)) if seed >= len(choices) else "\n".join(lines)
+        parsed = log.replace(',"sequence":{', ', "sequence":{')  # only lines that end as the server writes them are skipped
+        assert scene.search(*options, files=pipe, stdin=log) == scene.search(*options, files=pipe, stdin=parsed), (seed, options)
 
 
 def test_a_mistake_is_not_taken_for_an_empty_result(scene: Scene) -> None:
