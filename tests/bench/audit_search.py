@@ -11,7 +11,7 @@ import uuid
 
 from sections import publish
 
-from lib import settings
+from lib import released, settings
 from lib.certs import Authority
 from lib.node import Coffer
 
@@ -58,9 +58,13 @@ def measure(command: list[str], folder: pathlib.Path, megabytes: int) -> str:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--megabytes", type=int, nargs="+", default=[100, 1000])
-    sizes = parser.parse_args().megabytes
+    parser.add_argument("--releases", nargs="+", default=[], metavar="COMMIT", help="earlier releases to build and measure too")
+    options = parser.parse_args()
+    sizes = options.megabytes
     search = [str(settings.coffer_bin()), "audit", "search", f"-entity={ENTITIES[0]}"]
     commands = {"`-entity`": [*search, "log"], "`-entity`, gzip": [*search, "log.gz"], "`-entity -to-rotate`": [*search, "-to-rotate", "log"]}
+    commands["`-since`, after the last entry"] = [*search[:-1], "-since=1ms", "log"]
+    commands |= {f"`-entity`, {released.VERSIONS[commit]}": [str(released.cached(commit, released.OPTIMIZED)), *search[1:], "log"] for commit in options.releases}
     if jq := shutil.which("jq"):
         commands["`jq`, selecting the entity"] = [jq, "-c", f'select(.auth.entity_id == "{ENTITIES[0]}")', "log"]
     rows = [f"| {name} |" for name in commands]

@@ -23,7 +23,7 @@ from lib.cluster import Cluster
 from lib.distance import far_apart
 from lib.node import Bao, Coffer
 from lib.process import wait_for
-from sections import publish, save
+from sections import publish
 
 BENCH = pathlib.Path(__file__).parent
 VALUE = "x" * 200
@@ -250,13 +250,13 @@ def percentile(values, part):
 # ---- What is reported ----
 
 def table(ours, theirs):
-    lines = ["| work | connections | Coffer /s | OpenBao /s | times | Coffer p50 / p99 | OpenBao p50 / p99 | Coffer CPU | OpenBao CPU |",
-             "|---|--:|--:|--:|--:|--:|--:|--:|--:|"]
+    lines = ["| work | connections | Coffer /s | OpenBao /s | times | Coffer p50 / p99 | OpenBao p50 / p99 |",
+             "|---|--:|--:|--:|--:|--:|--:|"]
     for (work, connections), a in ours.items():
         b = theirs[work, connections]
         errors = f" ({a['errors']} errors)" if a["errors"] else ""
         lines.append(f"| {work}{errors} | {connections} | {a['rate']:,.0f} | {b['rate']:,.0f} | **{a['rate'] / max(1, b['rate']):.1f}** | "
-                     f"{a['p50']:.2f} / {a['p99']:.2f} | {b['p50']:.2f} / {b['p99']:.2f} | {a['cpu']:.0f} | {b['cpu']:.0f} |")
+                     f"{a['p50']:.2f} / {a['p99']:.2f} | {b['p50']:.2f} / {b['p99']:.2f} |")
     return lines + [""]
 
 
@@ -315,11 +315,11 @@ def headline_column(figures: dict) -> list[str]:
     return [*rates, f"{rounded(figures[1]['new'])} MB", f"{rounded(statistics.median(figures[3]['failover']))} s"]
 
 
-def headline(ours, theirs, link=""):
-    """For the README, and the top of the page."""
+def headline(ours, theirs):
+    """For the README."""
     rows = (f"reads per second (one node, {HEADLINE_CONNECTIONS} connections)", "writes per second", "memory of an idle node",
             "pause in writes when the leader is killed")
-    return [f"| on {os.cpu_count()} cores{link} | Coffer | OpenBao |", "|---|--:|--:|",
+    return [f"| on {os.cpu_count()} cores ([all figures](docs/developing/performance.md)) | Coffer | OpenBao |", "|---|--:|--:|",
             *(f"| {' | '.join(cells)} |" for cells in zip(rows, headline_column(ours), headline_column(theirs)))]
 
 
@@ -345,8 +345,7 @@ def main():
                 figures[size] = measure(cls, size, options, place)
     publish("throughput", report(ours, theirs, options))
     if not sys.argv[1:]:  # options may leave out what it needs
-        publish("main-figures", headline(ours, theirs))
-        save("headline", "\n".join(headline(ours, theirs, " ([all figures](docs/developing/performance.md))")))
+        publish("headline", headline(ours, theirs))
 
 
 if __name__ == "__main__":

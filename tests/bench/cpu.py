@@ -142,7 +142,7 @@ def measure_all(sites: dict[str, Site], options: argparse.Namespace) -> dict[str
 
 def save_sections(figures: dict[str, Row], options: argparse.Namespace) -> None:
     peers = {name: f"{name} {version(program)}" for name, (cls, program) in servers(options).items() if cls is not Coffer}
-    names = ["Coffer", *peers, *map(released.VERSIONS.get, options.releases)]
+    names = ["Coffer", *peers]
     caption = (f"Three nodes; {CONNECTIONS} connections; {options.seconds * options.rounds:g} s a figure; {' and '.join(peers.values())}.\n"
                "CPU time per request in µs, and in brackets as a multiple of Coffer's:")
     save("cpu", "\n".join([caption, "", *table_head(names), *(table_row(name, row, names) for name, row in figures.items())]))

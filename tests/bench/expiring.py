@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What the index of what expires costs: the list, a scrape and the background work. Run it with `run.sh expiring`.
 
-The previous release creates the data, and each program gets a copy. The short-lived leases are those that the index must read to
+The short-lived leases are those that the index must read to
 rule them out: a tenth are SSH one-time passwords, and the rest created tokens. The certificates are valid for 20 days, so all are listed."""
 import argparse
 import json
@@ -19,7 +19,6 @@ from bench import WORKS, Bed
 from search import PATIENCE_S, shown, timed, wait_idle
 from sections import publish
 
-from lib import released, settings
 from lib.certs import Authority
 from lib.node import Coffer, Keys
 from lib.process import wait_for
@@ -42,8 +41,8 @@ def make_certificates(bed: Bed, count: int) -> int:
     return made
 
 
-def fill(folder: pathlib.Path, program: str, leases: int, certificates: int) -> dict:
-    bed = Bed(Coffer, 1, folder, False, binary=program)
+def fill(folder: pathlib.Path, leases: int, certificates: int) -> dict:
+    bed = Bed(Coffer, 1, folder, False)
     try:
         root = bed.cluster.root
         root.write("sys/mounts/ssh", type="ssh").ok()
@@ -109,37 +108,35 @@ def of_index(node: Coffer, certificates: int) -> dict[str, str]:
             f"the same with {ISSUED // IDLE_S} new certificates a second": background(node, lambda: issue_slowly(node))}
 
 
-def measure(program: str, data: pathlib.Path, facts: dict, has_index: bool) -> dict[str, str]:
+def measure(data: pathlib.Path, facts: dict) -> dict[str, str]:
     with tempfile.TemporaryDirectory(prefix="coffer-expiring-") as name:
         folder = pathlib.Path(name)
-        node = Coffer(folder, Authority(folder), binary=program, data_dir=shutil.copytree(data, folder / "data"), is_steady=True)
+        node = Coffer(folder, Authority(folder), data_dir=shutil.copytree(data, folder / "data"), is_steady=True)
         try:
             node.unseal(Keys(**facts["keys"]))
             node.wait_active(PATIENCE_S)
-            figures = first_scan(node) if has_index else {}
+            figures = first_scan(node)
             wait_idle(node)
             figures |= {"memory without files": f"{node.process.memory_kb('RssAnon') / 1024:,.0f} MB", "the server's CPU time for a scrape": scrape_cpu(node)}
-            return figures | (of_index(node, facts["certificates"]) if has_index else {})
+            return figures | of_index(node, facts["certificates"])
         finally:
             node.stop()
 
 
-def table(previous: str, leases: int, certificates: int) -> list[str]:
+def column(leases: int, certificates: int) -> dict[str, str]:
     with tempfile.TemporaryDirectory(prefix="coffer-expiring-") as name:
-        facts = fill(pathlib.Path(name), previous, leases, certificates)
-        ours, theirs = (measure(program, pathlib.Path(name, "node1/data"), facts, program != previous) for program in (settings.coffer_bin(), previous))
-    return [f"| {facts['leases']:,} leases, {facts['certificates']:,} certificates | Coffer | without the index |", "|---|--:|--:|",
-            *(f"| {what} | {ours[what]} | {theirs.get(what, '–')} |" for what in ours), ""]
+        facts = fill(pathlib.Path(name), leases, certificates)
+        return {"": f"{facts['leases']:,} leases, {facts['certificates']:,} certificates"} | measure(pathlib.Path(name, "node1/data"), facts)
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--leases", type=int, nargs="+", default=[100_000, 1_000_000], help="one table for each number")
+    parser.add_argument("--leases", type=int, nargs="+", default=[100_000, 1_000_000], help="one column for each number")
     parser.add_argument("--certificates", type=int, help="by default, a tenth of the leases")
-    parser.add_argument("--previous", metavar="PROGRAM", help="a Coffer without the index, instead of the previous release")
     options = parser.parse_args()
-    previous = options.previous or str(released.cached(released.PREVIOUS, released.OPTIMIZED))
-    publish("expiring", [line for leases in options.leases for line in table(previous, leases, options.certificates or leases // 10)][:-1])
+    columns = [column(leases, options.certificates or leases // 10) for leases in options.leases]
+    head, *rows = (f"| {' | '.join([what, *(one[what] for one in columns)])} |" for what in columns[0])
+    publish("expiring", [head, "|---|" + "--:|" * len(columns), *rows])
 
 
 if __name__ == "__main__":

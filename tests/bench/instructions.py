@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
-"""How many instructions a request costs the server, counted by valgrind. Run it with `run.sh instructions`.
+"""How many instructions each request of `cpu` costs the server, counted by valgrind. Run it with `run.sh instructions`.
 
 Unlike times, the figures do not depend on the processor's speed, and show what a change of the code has done. Each is the median
 of several batches, which leaves out work that the node does now and then, such as writing the state file. The kernel is not
 counted. SHA-256 counts for more than it costs, since valgrind lacks the processor's instructions for it. --keep leaves valgrind's
 files, for callgrind_annotate."""
 import argparse
+import contextlib
 import http.client
+import itertools
 import pathlib
 import re
 import shutil
@@ -15,16 +17,23 @@ import statistics
 import subprocess
 import sys
 import tempfile
+import time
+from collections.abc import Callable
 
-from bench import ANEW, POLICY, WORKS, Bed, say
+import burst
+from bench import POLICY, VALUE, Bed, say
+from burst import Load
 from lib import released
 from lib.node import Coffer
+from rows import ROWS, Site
 from sections import publish
 
 KEYS = 50
 ADDRESS_SPACE = 64 << 30  # the server then chooses maps that valgrind has room for
 WARM = 11 * KEYS  # requests before the first that counts: a write costs more once a secret has its ten versions
-UNDER_MANY_RULES = "kv v2 read, under 2,000 rules with 100 denies"
+WARM_S = 15  # at most
+BATCH_INSTRUCTIONS = 100_000_000
+REVOKED = 1000
 
 
 class Counter:
@@ -32,16 +41,15 @@ class Counter:
 
     def __init__(self, process, folder):
         self.process, self.folder, self.dumps = process, folder, 0
-        self._tell("instrumentation on")
 
-    def _tell(self, command):
+    def tell(self, command):
         subprocess.run(["vgdb", f"--pid={self.process.pid}", *command.split()], check=True, capture_output=True)
 
     def count(self, name, work):
         """Instructions while work() ran."""
-        self._tell("zero")
+        self.tell("zero")
         work()
-        self._tell(f"dump {name}")
+        self.tell(f"dump {name}")
         self.dumps += 1
         text = (self.folder / f"callgrind.{self.dumps}").read_text()
         return int(re.search(r"^(?:totals|summary): (\d+)", text, re.M).group(1))
@@ -57,62 +65,85 @@ def token_with_many_rules(bed: Bed) -> str:
     return str(root.write("auth/token/create", policies=["many"], ttl="24h").ok(200).auth["client_token"])
 
 
-def asker(bed, work):
-    """A function that asks this n times, over one connection."""
-    method, path, body, with_token = WORKS["kv v2 read" if work == UNDER_MANY_RULES else work][:4]
-    token = token_with_many_rules(bed) if work == UNDER_MANY_RULES else bed.token
-    leader = bed.cluster.wait_leader()
+def many_rules(site: Site) -> Load:
+    token = token_with_many_rules(site.bed)
+    return Load([burst.http("GET", f"kv/data/key-{key}", token) for key in range(KEYS)], VALUE)
+
+
+LOADS = {"kv v2 read, under 2,000 rules with 100 denies": many_rules, **ROWS}
+
+
+def asker(bed: Bed, load: Load) -> Callable[[int], None]:
+    """Returns a function that sends so many of the load's requests, one after the other. Unlike wrk, it keeps its connection between calls."""
+    leader, requests = bed.cluster.wait_leader(), itertools.cycle(load.requests[:KEYS])
     context = ssl.create_default_context(cafile=str(bed.authority.ca_file))
     context.set_ecdh_curve("prime256v1")  # a system may prefer slow curves
+    if "BENCH_CERTIFICATE" in load.env:
+        context.load_cert_chain(load.env["BENCH_CERTIFICATE"], load.env["BENCH_KEY"])
     connection = http.client.HTTPSConnection(leader.host, leader.port, context=context)
-    headers = {**({"X-Vault-Token": token} if with_token else {}), **({"Connection": "close"} if work in ANEW else {})}
 
-    def ask(n):
-        for number in range(n):
-            connection.request(method, path.replace("%d", str(number % KEYS)), bed.login if body is None else body or None, headers)
-            answer = connection.getresponse()
+    def ask(count: int) -> None:
+        for request in itertools.islice(requests, count):
+            connection.send(request)
+            answer = http.client.HTTPResponse(connection.sock)
+            answer.begin()
             text = answer.read()
             assert answer.status == 200, text
+            if answer.will_close:
+                connection.close()
     return ask
 
 
-def thousands(counter, bed, work, options):
-    ask = asker(bed, work)
-    ask(KEYS if work in ANEW else WARM)
-    counts = [counter.count(work.replace(" ", "-"), lambda: ask(options.requests)) / options.requests / 1000
-              for _ in range(options.batches)]
-    say(f"{work}: " + " ".join(f"{count:.1f}" for count in counts))
-    return statistics.median(counts)
+def thousands(counter: Counter, ask: Callable[[int], None], name: str, options: argparse.Namespace) -> float:
+    """The more a request costs, the fewer are sent."""
+    def each(requests: int) -> float:
+        return counter.count(re.sub(r"\W+", "-", name), lambda: ask(requests)) / requests
+    cost = each(1)
+    requests = min(options.requests, int(BATCH_INSTRUCTIONS / cost))
+    counts = [each(requests) for _ in range(options.batches)] if requests else [cost]
+    say(f"{name}: " + " ".join(f"{count / 1000:.1f}" for count in counts))
+    return statistics.median(counts) / 1000
+
+
+def measure_row(site: Site, counter: Counter, name: str, options: argparse.Namespace) -> str:
+    counter.tell("instrumentation off")
+    ask, until = asker(site.bed, LOADS[name](site)), time.monotonic() + WARM_S
+    for _ in itertools.takewhile(lambda _: time.monotonic() < until, range(WARM)):
+        ask(1)
+    counter.tell("instrumentation on")
+    return f"{thousands(counter, ask, name, options):,.1f}"
 
 
 def column(binary, options, folder):
     folder.mkdir(exist_ok=True)
     launcher = ["prlimit", f"--as={ADDRESS_SPACE}", "valgrind", "--tool=callgrind", "--instr-atstart=no", f"--callgrind-out-file={folder}/callgrind"]
-    bed = Bed(Coffer, 1, folder, options.audit, binary=binary, launcher=launcher)
-    try:
-        counter = Counter(bed.cluster.nodes[0].process, folder)
-        return [f"{thousands(counter, bed, work, options):,.1f}" for work in options.work]
-    finally:
-        bed.stop()
+    with contextlib.ExitStack() as stack:
+        services = stack.enter_context(contextlib.ExitStack())
+        bed = Bed(Coffer, 1, folder, options.audit, binary=binary, launcher=launcher)
+        stack.callback(bed.stop)
+        site, counter = Site(bed, services, REVOKED), Counter(bed.cluster.nodes[0].process, folder)
+        return [measure_row(site, counter, name, options) for name in options.rows]
 
 
 def measure(options, folder):
     programs = {"Coffer": None} | {released.VERSIONS[commit]: str(released.cached(commit, released.OPTIMIZED)) for commit in options.releases}
     columns = [column(binary, options, folder / name) for name, binary in programs.items()]
-    publish("instructions", [f"One node; one connection at a time; the medians of {options.batches} batches of {options.requests} requests.",
+    publish("instructions", [f"One node; one connection at a time; the medians of {options.batches} batches of up to {options.requests} requests.",
                              "Thousands of instructions per request:", "", f"| request | {' | '.join(programs)} |", "|---|" + "--:|" * len(programs),
-                             *(f"| {' | '.join(row)} |" for row in zip(options.work, *columns))])
+                             *(f"| {' | '.join(row)} |" for row in zip(options.rows, *columns))])
 
 
 def arguments():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--requests", type=int, default=100, help="in each batch")
-    parser.add_argument("--batches", type=int, default=15, help="of each kind of request")
-    parser.add_argument("--work", nargs="+", default=[*WORKS, UNDER_MANY_RULES], choices=[*WORKS, UNDER_MANY_RULES])
+    parser.add_argument("--batches", type=int, default=7, help="of each kind of request")
+    parser.add_argument("--rows", nargs="+", default=[""], metavar="TEXT", help="only the rows whose name contains one of these")
     parser.add_argument("--releases", nargs="+", default=[], metavar="COMMIT", help="earlier releases to build and measure too")
     parser.add_argument("--audit", action="store_true", help="with an audit file")
     parser.add_argument("--keep", type=pathlib.Path, metavar="FOLDER", help="where valgrind's files are to stay")
-    return parser.parse_args()
+    options = parser.parse_args()
+    options.rows = [name for name in LOADS if any(text in name for text in options.rows)]
+    return options
 
 
 def main():

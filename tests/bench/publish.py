@@ -21,8 +21,9 @@ from sections import FOLDER_VARIABLE
 from lib import settings
 from lib.process import wait_for
 
-BENCHMARKS = ("cpu", "growth", "throughput", "writes", "credentials", "scale", "search", "expiring", "tokens", "many-namespaces", "namespaces", "fair",
-              "plugin", "fleet", "events", "sites", "budgets", "who-can", "first-page", "audit-search", "migration", "shares", "instructions")
+BENCHMARKS = ("cpu", "defaults", "rsa-keys", "paging", "growth", "throughput", "writes", "credentials", "scale", "join", "search", "expiring", "tokens",
+              "many-namespaces", "namespaces", "fair", "plugin", "fleet", "events", "sites", "budgets", "who-can", "first-page", "audit-search",
+              "migration", "shares", "instructions")
 PAGE, README = settings.TOP / "docs/developing/performance.md", settings.TOP / "README.md"
 PICTURE = PAGE.with_suffix(".svg")
 SECTION = re.compile(r"(<!-- ([\w-]+): begin -->\n)(.*?)(\n<!-- \2: end -->)", re.DOTALL)

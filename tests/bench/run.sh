@@ -37,8 +37,7 @@ bench=bench
 case ${1:-} in
 all) bench=publish ;;
 throughput) shift ;;
-publish | who-can | audit-search | cpu | plugin | growth | credentials | scale | search | expiring | tokens | writes | fair | instructions | shares | \
-    migration | namespaces | many-namespaces | first-page | fleet | budgets | events | sites)
+[a-z]*)
     bench=$(echo "$1" | tr - _)
     shift
     ;;

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""How long a search among a million leases takes, beside the previous release. Run it with `run.sh search`.
+"""How long a search among a million leases takes. Run it with `run.sh search`.
 
-The previous release creates the leases, and each program gets a copy of that data. The leases are SSH one-time passwords of an
+The previous release creates the leases, so that a copy of its data must be indexed. The leases are SSH one-time passwords of an
 AppRole login. Those of `scale` are tokens, which `lease find` need not read. OpenBao has no such search."""
 import argparse
 import contextlib
@@ -17,7 +17,7 @@ from bench import WORKS, Bed
 from scale import disk_mb, make_leases
 from sections import publish
 
-from lib import released, settings
+from lib import released
 from lib.browser import Browser
 from lib.certs import Authority
 from lib.node import Coffer, Keys
@@ -115,20 +115,19 @@ def first_indexing(node: Coffer) -> dict[str, str]:
     return {"the first indexing": shown(times), "disk before it, at its end, and once idle": f"{before:,.0f}, {grown:,.0f} and {disk_mb(node):,.0f} MB"}
 
 
-def measure(program: str, data: pathlib.Path, facts: dict, is_indexing: bool) -> dict[str, str]:
+def measure(data: pathlib.Path, facts: dict) -> dict[str, str]:
     with tempfile.TemporaryDirectory(prefix="coffer-search-") as name:
         folder = pathlib.Path(name)
-        node = Coffer(folder, Authority(folder), binary=program, data_dir=shutil.copytree(data, folder / "data"), config_extra="ui = true", is_steady=True)
+        node = Coffer(folder, Authority(folder), data_dir=shutil.copytree(data, folder / "data"), config_extra="ui = true", is_steady=True)
         try:
             node.unseal(Keys(**facts["keys"]))
             node.wait_active(PATIENCE_S)
-            indexing = first_indexing(node) if is_indexing else {}
-            wait_idle(node)
+            indexing = first_indexing(node)
             figures = {"`coffer lease find`": command(node, "lease", "find", facts["lease"]),
                        "`coffer entity revoke -dry-run`": command(node, "entity", "revoke", "-dry-run", facts["entity"]),
                        "`coffer entity revoke`": command(node, "entity", "revoke", facts["entity"], repeats=1)}
             node.root.write("sys/leases/lookup", lease_id=facts["lease"]).refused(400)
-            return figures | leases_page(node) | indexing if is_indexing else figures  # the previous page loads every lease
+            return figures | leases_page(node) | indexing
         finally:
             node.stop()
 
@@ -141,9 +140,9 @@ def main() -> None:
     with tempfile.TemporaryDirectory(prefix="coffer-search-") as name:
         folder = options.keep or pathlib.Path(name, "filled")
         facts = filled(folder, previous, options.leases)
-        ours, theirs = (measure(program, folder / "node1/data", facts, program != previous) for program in (settings.coffer_bin(), previous))
+        figures = measure(folder / "node1/data", facts)
     publish("search", [f"One node and {facts['count']:,} leases. The entity holds {HELD} more. Clock time, and in parentheses the server's CPU time.", "",
-                       f"| | Coffer | {released.VERSIONS[released.PREVIOUS]} |", "|---|--:|--:|", *(f"| {what} | {ours[what]} | {theirs.get(what, '–')} |" for what in ours)])
+                       "| | Coffer |", "|---|--:|", *(f"| {what} | {figure} |" for what, figure in figures.items())])
 
 
 if __name__ == "__main__":
