@@ -25,19 +25,11 @@ struct slot {
     char after[]; /* the index covers the names after this one */
 };
 
-/* A large directory whose first page was requested without an index. */
-struct visit {
-    unsigned char dir[STORE_DIR_SIZE];
-    int64_t expires_ms;
-};
-
 struct name_cache {
     pthread_mutex_t lock;
     pthread_cond_t released;
     struct slot *slots; /* the most recently used first */
     size_t n_builds;
-    struct visit visits[INDEXES_MAX]; /* a ring */
-    size_t n_visits;
 };
 
 /* ---- Evicting ---- */
@@ -200,52 +192,11 @@ static bool is_large(const struct txn_dir *dir, size_t limit)
     return store_view_scan(dir->view, dir->key, NULL, count_down, &left) == ERR_TOO_LARGE;
 }
 
-static void add_visit(struct name_cache *cache, const struct txn_dir *dir)
-{
-    pthread_mutex_lock(&cache->lock);
-    struct visit *visit = &cache->visits[cache->n_visits++ % INDEXES_MAX];
-    memcpy(visit->dir, dir->key, STORE_DIR_SIZE);
-    visit->expires_ms = clock_steady_ms() + NAME_CACHE_IDLE_MS;
-    pthread_mutex_unlock(&cache->lock);
-}
-
-/* Removes the directory's recent visits, and returns whether it had any. */
-static bool take_visits(struct name_cache *cache, const struct txn_dir *dir)
-{
-    int64_t now_ms = clock_steady_ms();
-    bool has_any = false;
-    pthread_mutex_lock(&cache->lock);
-    for (struct visit *visit = cache->visits; visit < cache->visits + INDEXES_MAX; visit++) {
-        if (now_ms < visit->expires_ms && memcmp(visit->dir, dir->key, STORE_DIR_SIZE) == 0) {
-            visit->expires_ms = 0;
-            has_any = true;
-        }
-    }
-    pthread_mutex_unlock(&cache->lock);
-    return has_any;
-}
-
-/*
- * Returns the name after which a new index should begin, or NULL to build none. The first request for a first page gets
- * no index: many clients stop there, and a scan takes less time and almost no memory. If another request for the
- * directory follows soon, the index is built from the start.
- */
-static const char *choose_start(struct name_cache *cache, const struct txn_dir *dir, const char *after)
-{
-    if (take_visits(cache, dir))
-        return "";
-    if (after[0] != '\0')
-        return after;
-    add_visit(cache, dir);
-    return NULL;
-}
-
-static int build_and_read(struct name_cache *cache, const struct txn_dir *dir, struct names *page, bool is_rebuild)
+static int build_and_read(struct name_cache *cache, const struct txn_dir *dir, struct names *page)
 {
     if (!may_block(dir) || !is_large(dir, names_limit(page)))
         return ERR_NOTFOUND;
-    const char *start = is_rebuild ? names_after(page) : choose_start(cache, dir, names_after(page));
-    struct slot *slot = start != NULL ? acquire_new(cache, dir, start) : NULL;
+    struct slot *slot = acquire_new(cache, dir, names_after(page));
     if (slot == NULL)
         return ERR_NOTFOUND;
     int rc = name_index_build(dir, slot->after, INDEX_BYTES_MAX, &slot->index);
@@ -260,12 +211,12 @@ static int read_page(struct name_cache *cache, const struct txn_dir *dir, struct
     struct slot *slot = NULL;
     int rc = acquire_slot(cache, dir, names_after(page), &slot);
     if (rc != OK)
-        return rc == ERR_NOTFOUND ? build_and_read(cache, dir, page, false) : rc;
+        return rc == ERR_NOTFOUND ? build_and_read(cache, dir, page) : rc;
     rc = name_index_read(slot->index, dir, page);
     if (rc == ERR_CONFLICT && !may_block(dir))
         rc = ERR_BUSY;
     release_slot(cache, slot, rc != ERR_CONFLICT);
-    return rc == ERR_CONFLICT ? build_and_read(cache, dir, page, true) : rc;
+    return rc == ERR_CONFLICT ? build_and_read(cache, dir, page) : rc;
 }
 
 int name_cache_read(const struct txn_dir *dir, struct names *page)

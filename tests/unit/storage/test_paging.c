@@ -67,7 +67,6 @@ static struct fixture *indexed_fixture(void **state)
 {
     change_range(*state, 0, NAMES, true);
     check_page(*state, NULL);
-    check_page(*state, NULL);
     return *state;
 }
 
@@ -89,10 +88,9 @@ static void test_first_page(void **state)
 {
     struct fixture *f = *state;
     change_range(f, 0, NAMES, true);
+    assert_false(page_is_cheap(f, NULL));
     check_page(f, NULL);
-    assert_false(page_is_cheap(f, "00020"));
-    check_page(f, "00020");
-    assert_true(page_is_cheap(f, "00040"));
+    assert_true(page_is_cheap(f, "00020"));
     assert_true(page_is_cheap(f, NULL));
 }
 
@@ -236,7 +234,7 @@ int main(void)
 {
     static const struct CMUnitTest tests[] = {
         TEST("a page reads about as many records as it has names, also between writes", test_cost),
-        TEST("one first page builds no index, and the second page builds one that has both", test_first_page),
+        TEST("the first page builds an index, which serves the second page and the first again", test_first_page),
         TEST("a shutdown ends a scan and the build of an index, and gives no partial list", test_shutdown),
         TEST("a page is that of the reader's snapshot and own writes, however old", test_snapshots),
         TEST("pages are right while other threads write, page and drop the index", test_threads),
