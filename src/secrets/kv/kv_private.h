@@ -38,7 +38,7 @@ int kv_move(struct request *req, const struct mount_path *from, const struct mou
 
 /*
  * The keys below a directory of the storage, however deep; an empty array when there are none. It belongs to the
- * request. ERR_INVALID, said, when there are more than max names.
+ * request. With `after` or `limit`, only that page, sorted. ERR_INVALID, said, when that takes more than max names.
  */
 int kv_scan(struct request *req, const char *root, size_t max, json_t **ret_keys) MUST_CHECK;
 /* Answers with them. */

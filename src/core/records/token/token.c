@@ -304,9 +304,12 @@ int token_count(struct request *req, size_t *ret_n)
     return rc;
 }
 
+/* The names in token/listed/ all begin with '~', so they sort as their accessors do. */
 int token_accessors(struct request *req, struct names *names)
 {
-    struct names *named = names_new(NULL, 0);
+    const char *after = names_after(names);
+    struct names *named =
+        names_new(after[0] != '\0' ? arena_join(&req->arena, "~", after, NULL) : NULL, names_limit(names));
     int rc = txn_names(req->txn, "token/listed/", named);
     for (size_t i = 0; i < names_count(named); i++)
         names_add(names, names_at(named, i) + 1);
