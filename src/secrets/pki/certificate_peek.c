@@ -7,35 +7,8 @@
 #include <openssl/err.h>
 #include <string.h>
 
+#include "secrets/pki/der_cursor.h"
 #include "secrets/pki/pki_private.h"
-
-#define TAG_VERSION    (V_ASN1_CONTEXT_SPECIFIC | V_ASN1_CONSTRUCTED | 0)
-#define TAG_EXTENSIONS (V_ASN1_CONTEXT_SPECIFIC | V_ASN1_CONSTRUCTED | 3)
-
-/* ---- Walking through DER ---- */
-
-struct cursor {
-    const unsigned char *at, *end;
-};
-
-/* Advances into the next ASN.1 element if `enters` is set, and past it otherwise. */
-static bool step(struct cursor *cursor, bool enters)
-{
-    long len;
-    int tag, class;
-    if (ASN1_get_object(&cursor->at, &len, &tag, &class, cursor->end - cursor->at) & 0x80)
-        return false;
-    if (enters)
-        cursor->end = cursor->at + len;
-    else
-        cursor->at += len;
-    return true;
-}
-
-static bool is_at(const struct cursor *cursor, unsigned char tag)
-{
-    return cursor->at < cursor->end && *cursor->at == tag;
-}
 
 /* Decodes the record's certificate into `der`, and skips its optional version, its serial number and its algorithm. */
 static bool seek_issuer(const json_t *record, struct buf *der, struct cursor *ret)
@@ -43,9 +16,9 @@ static bool seek_issuer(const json_t *record, struct buf *der, struct cursor *re
     if (!text_bytes(json_str(record, "der", ""), der) || der->len == 0)
         return false;
     *ret = (struct cursor){der->data, der->data + der->len};
-    bool is_sound = step(ret, true) && step(ret, true);
-    for (int n = is_sound && is_at(ret, TAG_VERSION) ? 3 : 2; n > 0 && is_sound; n--)
-        is_sound = step(ret, false);
+    bool is_sound = cursor_step(ret, true) && cursor_step(ret, true);
+    for (int n = is_sound && cursor_is_at(ret, TAG_VERSION) ? 3 : 2; n > 0 && is_sound; n--)
+        is_sound = cursor_step(ret, false);
     return is_sound;
 }
 
@@ -56,7 +29,7 @@ struct validity certificate_validity(const json_t *record)
     struct buf der = BUF_INIT;
     struct cursor cursor;
     struct validity validity = {0};
-    bool is_sound = seek_issuer(record, &der, &cursor) && step(&cursor, false);
+    bool is_sound = seek_issuer(record, &der, &cursor) && cursor_step(&cursor, false);
     X509_VAL *times = is_sound ? d2i_X509_VAL(NULL, &cursor.at, cursor.end - cursor.at) : NULL;
     if (times != NULL)
         validity = (struct validity){time_s(times->notBefore), time_s(times->notAfter)};
@@ -112,18 +85,18 @@ static void take_extensions(struct request *req, const X509_EXTENSIONS *extensio
 /* NULL if there are none, or they are malformed. */
 static X509_EXTENSIONS *read_extensions(struct cursor *cursor)
 {
-    while (!is_at(cursor, TAG_EXTENSIONS))
-        if (cursor->at >= cursor->end || !step(cursor, false))
+    while (!cursor_is_at(cursor, TAG_EXTENSIONS))
+        if (cursor->at >= cursor->end || !cursor_step(cursor, false))
             return NULL;
-    return step(cursor, true) ? d2i_X509_EXTENSIONS(NULL, &cursor->at, cursor->end - cursor->at) : NULL;
+    return cursor_step(cursor, true) ? d2i_X509_EXTENSIONS(NULL, &cursor->at, cursor->end - cursor->at) : NULL;
 }
 
 static void read_subject(struct request *req, struct cursor *cursor, struct subject *subject)
 {
     const unsigned char *issuer = cursor->at;
-    bool is_sound = step(cursor, false);
+    bool is_sound = cursor_step(cursor, false);
     size_t issuer_len = (size_t)(cursor->at - issuer);
-    is_sound = is_sound && step(cursor, false); /* the validity */
+    is_sound = is_sound && cursor_step(cursor, false); /* the validity */
     const unsigned char *own = cursor->at;
     X509_NAME *name = is_sound ? d2i_X509_NAME(NULL, &cursor->at, cursor->end - cursor->at) : NULL;
     if (name == NULL)

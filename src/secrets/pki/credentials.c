@@ -2,6 +2,7 @@
 /* credentials.c — lets the core find stored certificates and their creators: see credential_store.h. */
 #include "core/engine/credential_store.h"
 #include "secrets/pki/acme/acme.h"
+#include "secrets/pki/certificate_summary.h"
 #include "secrets/pki/client_logins.h"
 
 /* ERR_NOTFOUND if the certificate is revoked, and verifiers can learn of that. */
@@ -30,10 +31,9 @@ static int describe_stored(struct request *req, const char *serial, const json_t
     if (validity.not_after_s != 0 && validity.not_after_s <= request_clock_s(req))
         return ERR_NOTFOUND;
     int rc = find_revoke_error(req, serial, &ret->revoke_error);
-    X509 *certificate = rc == OK ? key_decode_certificate(json_str(record, "der", "")) : NULL;
-    if (certificate != NULL)
-        ret->label = x509_name_part(&req->arena, X509_get_subject_name(certificate), NID_commonName);
-    X509_free(certificate);
+    struct certificate_summary summary;
+    if (rc == OK && certificate_summarize(&req->arena, record, NULL, &summary))
+        ret->label = summary.common_name;
     return rc;
 }
 

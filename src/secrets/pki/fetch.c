@@ -3,7 +3,8 @@
 #include <string.h>
 
 #include "core/engine/conditional.h"
-#include "secrets/pki/pki_private.h"
+#include "core/engine/reply_list.h"
+#include "secrets/pki/certificate_summary.h"
 
 #define TYPE_CERTIFICATE "application/pkix-cert"
 #define TYPE_PEM         "application/pem-certificate-chain"
@@ -226,66 +227,54 @@ int pki_revoked_list(struct request *req)
 
 /* ---- With what stands in them ---- */
 
-static json_t *name_text(const X509_NAME *name)
+/* NULL, which is shown as null, for a key of an unknown type. */
+static json_t *summary_json(struct request *req, const struct certificate_summary *summary)
 {
-    BIO *bio = BIO_new(BIO_s_mem());
-    char *text;
-    X509_NAME_print_ex(bio, name, 0, XN_FLAG_RFC2253 & ~ASN1_STRFLGS_ESC_MSB);
-    long len = BIO_get_mem_data(bio, &text);
-    json_t *value = json_stringn(text, (size_t)len);
-    BIO_free(bio);
-    return value;
+    json_t *names = json_array();
+    for (size_t i = 0; i < summary->n_dns_names; i++)
+        json_array_append_new(names, json_string(summary->dns_names[i]));
+    return json_pack("{s:s, s:s, s:s, s:i, s:s, s:s, s:o}", "common_name", summary->common_name, "issuer",
+                     summary->issuer, "key_type", summary->key_type, "key_bits", summary->key_bits, "not_after",
+                     time_text(req, summary->validity.not_after_s), "not_before",
+                     time_text(req, summary->validity.not_before_s), "dns_names", names);
 }
 
-static json_t *hosts_of(struct request *req, const X509 *certificate)
+/* A damaged certificate has the usual members, for clients that expect them. record may be NULL. */
+static json_t *describe_record(struct request *req, const json_t *record, json_t *issuers, bool *ret_is_damaged)
 {
-    GENERAL_NAMES *names = X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
-    json_t *hosts = json_array();
-    for (int i = 0; i < sk_GENERAL_NAME_num(names) && json_array_size(hosts) < 5; i++) {
-        const GENERAL_NAME *name = sk_GENERAL_NAME_value(names, i);
-        if (name->type == GEN_DNS)
-            json_array_append_new(
-                hosts, json_string(arena_strndup(&req->arena, (const char *)ASN1_STRING_get0_data(name->d.dNSName),
-                                                 (size_t)ASN1_STRING_length(name->d.dNSName))));
-    }
-    GENERAL_NAMES_free(names);
-    return hosts;
+    struct certificate_summary summary;
+    struct arena others = arena_aside(req);
+    *ret_is_damaged = !certificate_summarize(&req->arena, record, issuers, &summary);
+    if (*ret_is_damaged)
+        summary = (struct certificate_summary){
+            .common_name = "", .issuer = "", .key_type = "", .validity = certificate_validity(record)};
+    json_t *info = summary_json(req, &summary);
+    arena_back(req, others);
+    return info;
 }
 
-/* It has the usual members, for clients that expect them. record may be NULL. */
-static int describe_damaged(struct request *req, const char *serial, const json_t *record, json_t **ret_info)
-{
-    const struct validity validity = certificate_validity(record);
-    req->err = (struct err){0};
-    reply_warn(req, "the certificate %s is damaged", serial);
-    *ret_info = json_pack("{s:s, s:s, s:s, s:i, s:s, s:s, s:[]}", "common_name", "", "issuer", "", "key_type", "",
-                          "key_bits", 0, "not_after", time_text(req, validity.not_after_s), "not_before",
-                          time_text(req, validity.not_before_s), "dns_names");
-    return OK;
-}
-
-static int describe_in_list(struct request *req, const char *serial, json_t **ret_info)
+static int describe_in_list(struct request *req, const char *serial, void *issuers, json_t **ret_info)
 {
     json_t *record = NULL;
-    int rc = certificate_load(req, serial, &record);
-    X509 *certificate = rc == OK ? key_decode_certificate(json_str(record, "der", "")) : NULL;
-    if (certificate == NULL)
-        return rc == OK || rc == ERR_CORRUPT ? describe_damaged(req, serial, record, ret_info) : rc;
-    const EVP_PKEY *key = X509_get0_pubkey(certificate);
-    *ret_info = json_pack("{s:s, s:o, s:s, s:i, s:s, s:s, s:o}", "common_name",
-                          x509_name_part(&req->arena, X509_get_subject_name(certificate), NID_commonName), "issuer",
-                          name_text(X509_get_issuer_name(certificate)), "key_type", key_type(key), "key_bits",
-                          EVP_PKEY_get_bits(key), "not_after", time_text(req, time_s(X509_get0_notAfter(certificate))),
-                          "not_before", time_text(req, time_s(X509_get0_notBefore(certificate))), "dns_names",
-                          hosts_of(req, certificate));
-    X509_free(certificate);
+    bool is_damaged;
+    int rc = mount_get(req, arena_join(&req->arena, "certs/", serial, NULL), &record);
+    if (rc != OK && rc != ERR_CORRUPT)
+        return rc;
+    *ret_info = describe_record(req, record, issuers, &is_damaged);
+    json_decref(record);
+    if (is_damaged) {
+        req->err = (struct err){0};
+        reply_warn(req, "the certificate %s is damaged", serial);
+    }
     return OK;
 }
 
 int pki_certificates_describe(struct request *req)
 {
+    json_t *issuers = json_object();
+    request_own(req, issuers);
     int rc = request_lists_names_of(req, "certs/");
     if (rc == OK)
         rc = mount_names(req, "certs/", request_names(req));
-    return rc == OK ? reply_names(req, describe_in_list) : rc;
+    return rc == OK ? reply_names_with(req, describe_in_list, issuers) : rc;
 }

@@ -7,6 +7,7 @@
 
 #include "base/json_text.h"
 #include "core/engine/record.h"
+#include "core/engine/reply_list.h"
 #include "core/records/list/list_filter.h"
 #include "core/records/mount/mount.h"
 #include "core/engine/internal.h"
@@ -36,12 +37,12 @@ static void put_names(struct buf *out, const struct names *names)
     buf_puts(out, "]");
 }
 
-static int put_info(struct buf *out, struct request *req, name_info *find)
+static int put_info(struct buf *out, struct request *req, name_info_with *find, void *arg)
 {
     buf_puts(out, "{");
     for (size_t i = 0; i < names_count(req->names); i++) {
         json_t *info;
-        int rc = find(req, names_at(req->names, i), &info);
+        int rc = find(req, names_at(req->names, i), arg, &info);
         if (rc != OK)
             return rc;
         json_put_name(out, names_at(req->names, i));
@@ -52,13 +53,13 @@ static int put_info(struct buf *out, struct request *req, name_info *find)
     return OK;
 }
 
-static int put_list(struct buf *out, struct request *req, name_info *find)
+static int put_list(struct buf *out, struct request *req, name_info_with *find, void *arg)
 {
     int rc = OK;
     buf_puts(out, "{");
     if (find != NULL) {
         json_put_name(out, "key_info");
-        rc = put_info(out, req, find);
+        rc = put_info(out, req, find, arg);
     }
     if (rc != OK)
         return rc;
@@ -68,7 +69,7 @@ static int put_list(struct buf *out, struct request *req, name_info *find)
     return OK;
 }
 
-int reply_names(struct request *req, name_info *find)
+int reply_names_with(struct request *req, name_info_with *find, void *arg)
 {
     struct buf text = BUF_INIT;
     names_sort(req->names);
@@ -76,13 +77,24 @@ int reply_names(struct request *req, name_info *find)
     if (rc == OK && names_count(req->names) == 0)
         return ERR_NOTFOUND;
     if (rc == OK)
-        rc = put_list(&text, req, find);
+        rc = put_list(&text, req, find, arg);
     if (rc == OK)
         reply_data_text(req, &text);
     buf_close(&text);
     names_free(req->names);
     req->names = NULL;
     return rc;
+}
+
+static int find_without_arg(struct request *req, const char *name, void *arg, json_t **ret_info)
+{
+    name_info **find = arg;
+    return (*find)(req, name, ret_info);
+}
+
+int reply_names(struct request *req, name_info *find)
+{
+    return reply_names_with(req, find != NULL ? find_without_arg : NULL, (void *)&find);
 }
 
 int reply_list(struct request *req, const char *dir)
