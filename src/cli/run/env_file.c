@@ -43,16 +43,15 @@ static bool expand_variable(void *arg, const json_t *values, const char *name, c
 
 /*
  * True if a repeated line extends the list instead of replacing it. COFFER_TEMPLATES always does. COFFER_SECRETS does
- * only with COFFER_EXPAND, because other files may rely on a later line overriding an earlier one.
+ * only with COFFER_EXPAND. In other files, a line that drops the secrets of an earlier one is ambiguous, and refused.
  */
 static bool appends_to_list(void *arg, const json_t *values, const char *name, const char *text)
 {
-    (void)arg;
+    struct env_files *files = arg;
     if (strcmp(name, ENV_FILE_SECRETS) != 0)
         return strcmp(name, ENV_FILE_TEMPLATES) == 0;
     if (!asks_to_expand(values) && strstr(text, json_str(values, name, "")) == NULL)
-        cli_mistake("coffer run: only the last " ENV_FILE_SECRETS " line counts. To read all, join them with commas, "
-                    "or begin the file with " EXPAND "=true.");
+        files->drops_secrets = true;
     return asks_to_expand(values);
 }
 
@@ -61,6 +60,10 @@ static int take_values(struct env_files *files, json_t *values, struct err *err)
     const char *expand = json_str(values, EXPAND, "false");
     if (!asks_to_expand(values) && strcasecmp(expand, "false") != 0 && strcmp(expand, "0") != 0)
         return err_set(err, ERR_INVALID, EXPAND " must be true or false");
+    if (files->drops_secrets)
+        return err_set(err, ERR_INVALID,
+                       "it has several " ENV_FILE_SECRETS
+                       " lines. Join them with commas, or begin the file with " EXPAND "=true");
     if (json_object_get(values, NAMESPACE) != NULL)
         files->sets_namespace = asks_to_expand(values);
     json_object_del(values, EXPAND);
@@ -100,14 +103,17 @@ static void warn_if_ignored(struct cli *cli, const json_t *values, const char *s
 }
 
 /* The server address is never taken from the file: a file in a repository must not decide where the token is sent. */
-void env_file_apply_settings(const struct env_files *files, const json_t *values)
+int env_file_apply_settings(const struct env_files *files, const json_t *values, struct err *err)
 {
     struct cli *cli = files->cli;
     const char *namespace = option_is_set(cli, "namespace") ? NULL : json_str(values, NAMESPACE, NULL);
     if (namespace != NULL && files->sets_namespace)
         json_object_set_new(cli->options, "namespace", json_string(namespace));
+    else if (namespace != NULL && *cli_trim_path(cli, namespace) != '\0')
+        return err_set(err, ERR_INVALID,
+                       "to read secrets in the namespace of the line " NAMESPACE ", begin the file with " EXPAND
+                       "=true. If the line is only for the program, add -namespace=/");
     warn_if_ignored(cli, values, "NAMESPACE", "namespace", json_str(cli->options, "namespace", "/"));
-    if (namespace != NULL && !files->sets_namespace && *cli_trim_path(cli, namespace) != '\0')
-        cli_mistake("coffer run: to read them in that namespace, begin the file with " EXPAND "=true");
     warn_if_ignored(cli, values, "ADDR", "address", api_address(cli));
+    return OK;
 }

@@ -15,13 +15,14 @@ struct env_files {
     json_t *unexpanded;  /* variable that a file mentions but does not expand → the text used instead */
     bool expands;        /* the last file uses expansion, so its values may have placeholders (expand.h) */
     bool sets_namespace; /* the last COFFER_NAMESPACE is from a file with COFFER_EXPAND */
+    bool drops_secrets;  /* in a file without COFFER_EXPAND, a COFFER_SECRETS line replaces another */
 };
 
 int env_file_read(struct env_files *files, const char *path, json_t **ret_values, struct err *err) MUST_CHECK;
 /*
- * Applies a COFFER_NAMESPACE line, and warns about lines that look like settings but are ignored. `values` holds the
- * variables that contain no references.
+ * Applies a COFFER_NAMESPACE line, or refuses it in a file without COFFER_EXPAND. Warns about lines that look like
+ * settings but are ignored. `values` holds the variables that contain no references.
  */
-void env_file_apply_settings(const struct env_files *files, const json_t *values);
+int env_file_apply_settings(const struct env_files *files, const json_t *values, struct err *err) MUST_CHECK;
 
 #endif

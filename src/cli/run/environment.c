@@ -278,20 +278,18 @@ static int add_variable(struct environment *environment, const struct variable *
     return rc;
 }
 
-static void warn_of_unexpanded(json_t *unexpanded, const json_t *variables)
+/* With STAGE=prod, a file that ignores it in ${STAGE:-dev} would give the program the secrets of another stage. */
+static int refuse_unexpanded(json_t *unexpanded, const json_t *variables)
 {
     const char *name;
     json_t *used;
-    void *next;
-    json_object_foreach_safe(unexpanded, next, name, used) {
-        if (*json_str(variables, name, "") == '\0' || json_equal(json_object_get(variables, name), used))
-            continue;
-        cli_mistake(
-            "coffer run: %s is set, but $%s in the env file does not get that value. To expand it, begin the file "
-            "with COFFER_EXPAND=true.",
-            name, name);
-        json_object_del(unexpanded, name);
+    json_object_foreach(unexpanded, name, used) {
+        if (*json_str(variables, name, "") != '\0' && !json_equal(json_object_get(variables, name), used))
+            return cli_mistake("coffer run: %s is set, but $%s in the env file does not get that value. To expand it, "
+                               "begin the file with COFFER_EXPAND=true. To keep the text, put it in single quotes.",
+                               name, name);
     }
+    return EXIT_OK;
 }
 
 /* Adds either the templates or all other variables. Placeholders see the variables as they were before this call. */
@@ -300,7 +298,9 @@ static int add_variables(struct cli *cli, struct environment *environment, const
 {
     const json_t *visible = cli_keep(cli, json_copy(environment->variables));
     struct err err = {0};
-    warn_of_unexpanded(manifest->unexpanded, visible);
+    int code = refuse_unexpanded(manifest->unexpanded, visible);
+    if (code != EXIT_OK)
+        return code;
     for (const struct variable *variable = manifest->variables; variable != NULL; variable = variable->next) {
         if (variable->is_template == are_templates && add_variable(environment, variable, secrets, visible, &err) != OK)
             return cli_mistake("coffer run: %s: %s", variable->name, err_text(&err));

@@ -260,8 +260,7 @@ static int load_manifest(struct loader *loader)
         add_templates(loader))
         return ERR_INVALID;
     list_sources(&loader->manifest);
-    env_file_apply_settings(&loader->files, settings);
-    return OK;
+    return env_file_apply_settings(&loader->files, settings, &loader->err);
 }
 
 int manifest_load(struct cli *cli, struct manifest *ret)

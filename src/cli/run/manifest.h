@@ -20,7 +20,7 @@ struct manifest {
     json_t *whole;              /* secrets (API paths) whose fields all become variables, in order */
     struct variable *variables; /* no duplicate names */
     json_t *sources;            /* every source that must be read, without duplicates */
-    json_t *unexpanded;         /* see env_file.h; an entry is removed after its warning */
+    json_t *unexpanded;         /* see env_file.h */
 };
 
 /* Does not contact the server. Prints any error and returns an exit code. */

@@ -64,12 +64,14 @@ def token_for(root: Client, name: str, policy: str) -> str:
 
 # ---- coffer.env ----
 
-def test_a_variable_that_is_set_but_not_expanded_is_warned_of(project: Project) -> None:
+def test_a_variable_that_is_set_but_not_expanded_is_refused(project: Project) -> None:
     project.write(STAGED + "TEXT=pa$$word\n")
     assert (project.sh("echo $P $TEXT", STAGE="dev"), project.errors) == ("dev-pw pa$$word", "")
-    assert project.sh("echo $P", STAGE="prod") == "dev-pw" and project.errors.count("STAGE is set") == 1
+    assert project.sh("echo $P", STAGE="prod") is None and project.errors.count("STAGE is set") == 1
     project.write("COFFER_SECRETS=secret/dev/db\nURL=db://$P\n")
-    assert project.sh("echo $URL") == "db://$P" and "COFFER_EXPAND=true" in project.errors and "dev-pw" not in project.errors
+    assert project.sh("echo $URL") is None and "COFFER_EXPAND=true" in project.errors and "dev-pw" not in project.errors
+    project.write("COFFER_SECRETS=secret/dev/db\nURL='db://$P'\n")
+    assert (project.sh("echo $URL"), project.errors) == ("db://$P", "")
 
 
 @pytest.mark.sanitized
@@ -104,7 +106,7 @@ def test_an_option_that_replaces_the_file_says_how_to_have_both(project: Project
 def test_lines_of_whole_secrets_add_up_only_in_an_expanding_file(project: Project) -> None:
     lines = "COFFER_SECRETS=secret/prod/mail/smtp,secret/dev/db\nCOFFER_SECRETS=secret/prod/db\n"
     project.write(lines)
-    assert project.sh("echo $M $P") == "prod-pw" and "only the last COFFER_SECRETS" in project.errors
+    assert project.sh("echo $M $P") is None and "several COFFER_SECRETS lines" in project.errors
     for text in (EXPAND + lines, lines.replace("=secret/prod/db", "=${COFFER_SECRETS},secret/prod/db")):
         project.write(text)
         assert (project.sh("echo $M $P"), project.errors) == ("mail prod-pw", "")
@@ -112,7 +114,8 @@ def test_lines_of_whole_secrets_add_up_only_in_an_expanding_file(project: Projec
 
 def test_only_an_expanding_file_chooses_the_namespace_and_none_the_server(project: Project) -> None:
     project.write("COFFER_NAMESPACE=team\n" + STAGED)
-    assert project.sh("echo $P $COFFER_NAMESPACE") == "dev-pw team" and "COFFER_EXPAND=true" in project.errors
+    assert project.sh("echo $P $COFFER_NAMESPACE") is None and "COFFER_EXPAND=true" in project.errors
+    assert project.sh("echo $P $COFFER_NAMESPACE", "-namespace=/") == "dev-pw team"
     project.write(EXPAND + "COFFER_NAMESPACE=team\n" + STAGED)
     assert (project.sh("echo $P"), project.errors) == ("team-pw", "")
     assert project.sh("echo $P", "-namespace=/") == "dev-pw" and "COFFER_NAMESPACE is only for the program" in project.errors
