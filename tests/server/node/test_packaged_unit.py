@@ -47,3 +47,11 @@ def test_a_socket_group_outside_of_the_user_namespace_is_refused_with_the_settin
 
 def test_the_unit_does_not_hide_the_files_in_proc_that_host_info_reads() -> None:
     assert "ProcSubset=pid" not in unit_file()
+
+
+def test_the_unit_keeps_all_memory_out_of_swap() -> None:
+    assert re.findall(r"^MemorySwapMax=(.*)$", unit_file(), re.MULTILINE) == ["0"]
+
+
+def test_the_unit_starts_after_the_time_service() -> None:
+    assert {"time-set.target", "time-sync.target"} <= set(" ".join(re.findall(r"^After=(.*)$", unit_file(), re.MULTILINE)).split())
