@@ -7,6 +7,12 @@
 #include "secrets/pki/der_cursor.h"
 #include "secrets/pki/public_key_peek.h"
 
+#define PLAIN_NAME_MAX 65536 /* bytes; OpenSSL refuses names of more than 1 MiB */
+
+#define OID_COMMON_NAME "\x55\x04\x03"
+#define OID_ALT_NAMES   "\x55\x1d\x11"
+#define OID_SIZE        3
+
 /* ---- What both ways share ---- */
 
 static const char *name_text(struct arena *arena, const X509_NAME *name)
@@ -106,10 +112,15 @@ static bool take_sequence(struct cursor *cursor, struct cursor *ret_element)
     return true;
 }
 
+static X509_NAME *decode_name(struct cursor element)
+{
+    return d2i_X509_NAME(NULL, &element.at, cursor_len(&element));
+}
+
 static const char *decode_issuer(struct arena *arena, struct cursor element)
 {
-    X509_NAME *name = d2i_X509_NAME(NULL, &element.at, cursor_len(&element));
-    const char *text = name != NULL && cursor_len(&element) == 0 ? name_text(arena, name) : NULL;
+    X509_NAME *name = decode_name(element);
+    const char *text = name != NULL ? name_text(arena, name) : NULL;
     X509_NAME_free(name);
     return text;
 }
@@ -138,15 +149,52 @@ static bool read_validity(struct walk *walk, struct cursor *cursor)
     return true;
 }
 
+/* Advances past a relative name that has one attribute, whose value is printable ASCII. */
+static bool take_plain_attribute(struct cursor *cursor, struct cursor *ret_oid, struct cursor *ret_text)
+{
+    struct cursor set, attribute;
+    if (!cursor_take(cursor, TAG_SET, &set) || !cursor_take_last(&set, TAG_SEQUENCE, &attribute) ||
+        !take_oid(&attribute, ret_oid))
+        return false;
+    unsigned char tag = cursor_is_at(&attribute, V_ASN1_UTF8STRING) ? V_ASN1_UTF8STRING : V_ASN1_PRINTABLESTRING;
+    if (!cursor_take_last(&attribute, tag, ret_text))
+        return false;
+    size_t len = (size_t)cursor_len(ret_text);
+    return utf8_plain_length((const char *)ret_text->at, len) == len;
+}
+
+/* NULL unless all attributes are plain. d2i_X509_NAME() would nearly double the time of the whole walk. */
+static const char *plain_common_name(struct arena *arena, struct cursor element)
+{
+    struct cursor attributes, oid, text;
+    const char *name = "";
+    if (cursor_len(&element) > PLAIN_NAME_MAX || !cursor_take(&element, TAG_SEQUENCE, &attributes))
+        return NULL;
+    while (cursor_len(&attributes) > 0) {
+        if (!take_plain_attribute(&attributes, &oid, &text))
+            return NULL;
+        if (cursor_equals(&oid, OID_COMMON_NAME, OID_SIZE))
+            name = arena_strndup(arena, (const char *)text.at, (size_t)cursor_len(&text));
+    }
+    return name;
+}
+
+static const char *decode_common_name(struct arena *arena, struct cursor element)
+{
+    X509_NAME *name = decode_name(element);
+    const char *text = name != NULL ? x509_name_part(arena, name, NID_commonName) : NULL;
+    X509_NAME_free(name);
+    return text;
+}
+
 static bool read_subject(struct walk *walk, struct cursor *cursor)
 {
     struct cursor element;
-    X509_NAME *name = take_sequence(cursor, &element) ? d2i_X509_NAME(NULL, &element.at, cursor_len(&element)) : NULL;
-    if (name == NULL)
+    if (!take_sequence(cursor, &element))
         return false;
-    walk->summary.common_name = x509_name_part(walk->arena, name, NID_commonName);
-    X509_NAME_free(name);
-    return cursor_len(&element) == 0;
+    const char *plain = plain_common_name(walk->arena, element);
+    walk->summary.common_name = plain != NULL ? plain : decode_common_name(walk->arena, element);
+    return walk->summary.common_name != NULL;
 }
 
 static bool take_extension(struct cursor *cursor, struct cursor *ret_oid, struct cursor *ret_value)
@@ -168,7 +216,7 @@ static bool read_extensions(struct walk *walk, struct cursor *cursor)
     while (cursor_len(&list) > 0) {
         if (!take_extension(&list, &oid, &value))
             return false;
-        if (!cursor_equals(&oid, "\x55\x1d\x11", 3)) /* subjectAltName */
+        if (!cursor_equals(&oid, OID_ALT_NAMES, OID_SIZE))
             continue;
         if (has_names)
             return false;

@@ -43,7 +43,13 @@ static void add_extension(X509 *certificate, int nid, const char *value)
     X509_EXTENSION_free(extension);
 }
 
-static void fill(X509 *certificate)
+/* The walk reads a subject in ASCII itself, and leaves others to OpenSSL. */
+static const char *common_name(size_t key)
+{
+    return key % 2 == 0 ? "Zoe" : "Zoë";
+}
+
+static void fill(X509 *certificate, const char *name)
 {
     X509_set_version(certificate, X509_VERSION_3);
     ASN1_INTEGER_set(X509_get_serialNumber(certificate), 0x8001);
@@ -53,17 +59,17 @@ static void fill(X509 *certificate)
     add_part(X509_get_issuer_name(certificate), "CN", "ca");
     add_part(X509_get_subject_name(certificate), "CN", "Users");
     add_part(X509_get_subject_name(certificate), "C", "DE");
-    add_part(X509_get_subject_name(certificate), "CN", "Zoë");
+    add_part(X509_get_subject_name(certificate), "CN", name);
     add_extension(certificate, NID_key_usage, "critical,digitalSignature");
     add_extension(certificate, NID_subject_alt_name, ALT_NAMES);
 }
 
-static void make_certificate(EVP_PKEY *key, struct buf *ret)
+static void make_certificate(EVP_PKEY *key, const char *name, struct buf *ret)
 {
     X509 *certificate = X509_new();
     unsigned char *der = NULL;
     bool is_edwards = EVP_PKEY_is_a(key, "ED25519") || EVP_PKEY_is_a(key, "ED448");
-    fill(certificate);
+    fill(certificate, name);
     assert_true(X509_set_pubkey(certificate, key));
     assert_true(X509_sign(certificate, key, is_edwards ? NULL : EVP_sha256()));
     int len = i2d_X509(certificate, &der);
@@ -80,7 +86,7 @@ static int setup(void **state)
         EVP_PKEY *key = strcmp(keys[i].algorithm, "RSA") == 0
                             ? EVP_PKEY_Q_keygen(NULL, NULL, "RSA", (size_t)keys[i].bits)
                             : EVP_PKEY_Q_keygen(NULL, NULL, keys[i].algorithm, keys[i].curve);
-        make_certificate(key, &certificates[i]);
+        make_certificate(key, common_name(i), &certificates[i]);
         EVP_PKEY_free(key);
     }
     return 0;
@@ -97,7 +103,7 @@ static int teardown(void **state)
 
 static void check_summary(const struct certificate_summary *summary, size_t key)
 {
-    assert_string_equal(summary->common_name, "Zoë");
+    assert_string_equal(summary->common_name, common_name(key));
     assert_string_equal(summary->issuer, "CN=ca,O=Müller\\, Inc.");
     assert_true(keys[key].type != NULL ? same_text(summary->key_type, keys[key].type) : summary->key_type == NULL);
     assert_int_equal(summary->key_bits, keys[key].bits);
