@@ -27,6 +27,7 @@
 #include "core/node/state/drain.h"
 #include "core/node/node.h"
 #include "core/node/seal/seal_reload.h"
+#include "core/node/rsa_keys.h"
 #include "plugin/host.h"
 #include "plugin_mount/plugin_mount.h"
 #include "server/access_hint.h"
@@ -497,11 +498,13 @@ static void block_signals(sigset_t *ret_signals)
     pthread_sigmask(SIG_BLOCK, ret_signals, NULL);
 }
 
-/* Or the server would end when the first key is made. */
-static int check_locked_memory(const struct config *config, struct err *err)
+/* Or the server would end when the first key is made. Ready RSA keys get locked memory only if there is plenty. */
+static int prepare_locked_memory(const struct config *config, struct err *err)
 {
-    if (config->disable_mlock || secret_can_lock(SECRET_LOCKED_WANTED))
+    if (config->disable_mlock || secret_can_lock(SECRET_LOCKED_WANTED)) {
+        rsa_keys_start();
         return OK;
+    }
     if (!secret_can_lock(SECRET_LOCKED_MIN))
         return err_set(
             err, ERR_INVALID,
@@ -561,7 +564,7 @@ int server_main(int argc, char **argv, const struct engine *const *engines,
         rc = set_log(&server, &err);
     if (rc == OK) {
         secret_process_init(!server.config->disable_mlock);
-        rc = check_locked_memory(server.config, &err);
+        rc = prepare_locked_memory(server.config, &err);
     }
     if (rc == OK)
         rc = start(&server, &err);
@@ -572,6 +575,7 @@ int server_main(int argc, char **argv, const struct engine *const *engines,
     server.code = rc == OK ? 0 : 1;
     if (server.config != NULL)
         stop(&server);
+    rsa_keys_stop();
     config_free(server.config);
     json_decref(server.sanitized);
     server_options_free(&server.options);

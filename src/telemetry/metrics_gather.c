@@ -25,6 +25,7 @@
 #include "core/node/node.h"
 #include "core/node/seal/seal.h"
 #include "core/node/health/usage.h"
+#include "core/node/rsa_keys.h"
 #include "storage/barrier/barrier.h"
 #include "telemetry/metrics_table.h"
 #include "plugin/host.h"
@@ -354,6 +355,12 @@ static void add_events(json_t *list, struct core *core)
     add_metric(list, M_SUBSCRIPTIONS_LOST, (double)stats.lost);
 }
 
+static void add_rsa_keys(json_t *list)
+{
+    add_metric(list, M_RSA_READY, (double)rsa_keys_ready());
+    add_metric(list, M_RSA_TAKEN, (double)rsa_keys_taken());
+}
+
 /* ---- The process, by the names that Prometheus' own libraries use ---- */
 
 static int count_files(void)
@@ -410,6 +417,7 @@ json_t *metrics_gather(struct core *core)
     add_targets(list);
     add_plugin_processes(list);
     add_usage(list, core);
+    add_rsa_keys(list);
     add_audit(list, core_metrics(core));
     add_handled(list, core_metrics(core));
     add_requests(list, core);

@@ -111,6 +111,9 @@ const struct metric_def metrics_table[METRICS] = {
     [M_KV_SECRETS] = {"vault.secret.kv.count", METRIC_GAUGE, "mount_point",
                       "Secrets in this mount of the kv engine. " COUNTED},
     [M_ENTITIES] = {"vault.identity.entity.count", METRIC_GAUGE, NULL, "Identity entities. " COUNTED},
+    [M_RSA_READY] = {"coffer.rsa_keys.ready", METRIC_GAUGE, NULL, "RSA keys that were generated in advance."},
+    [M_RSA_TAKEN] = {"coffer.rsa_keys.taken_total", METRIC_COUNTER, NULL,
+                     "Requests that got such a key, instead of waiting for a new one."},
 
     [M_AUDIT_REQUEST_FAILURE] = {"vault.audit.log_request_failure", METRIC_COUNTER, NULL,
                                  "Requests that were refused because no audit device could log them."},

@@ -20,6 +20,7 @@ SETS = {
     "kubernetes": ("kubernetes-server=1.34.3", "kubernetes-client=1.34.3", "etcd=3.4.16"),
     "mongodb": ("mongodb=8.3.7", "pymongo"),
     "mysql": ("mysql-server=9.6.0",),
+    "openssl": ("openssl=3.5.9",),
     "postgresql": ("postgresql=18.6",),
     "terraform": ("opentofu=1.11.5", "terraform-provider-vault=5.9.0"),
     "vault": ("vault=1.21.4",),

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 coffer_layer(coffer_core_node SOURCES
-    expiring_nodes.c findings.c findings_checks.c lifecycle.c node.c quarantine_admin.c records_service.c status.c tidy.c
+    expiring_nodes.c findings.c findings_checks.c lifecycle.c node.c quarantine_admin.c records_service.c rsa_keys.c status.c tidy.c
     cluster/autopilot.c cluster/discover.c cluster/join_ask.c cluster/leadership.c cluster/locate.c cluster/reports.c
     events/deliver.c events/dispatch.c events/event_id.c events/event_json.c events/event_protobuf.c events/events.c events/grant.c events/horizon.c
     events/index.c events/offer.c events/outbox.c events/rights.c events/subscription.c events/tenant.c

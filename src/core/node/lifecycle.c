@@ -48,6 +48,7 @@
 #include "core/node/state/version.h"
 #include "core/records/request/request_run.h"
 #include "crypto/key_cache.h"
+#include "crypto/rsa_pool.h"
 #include "storage/txn/name_cache.h"
 #include "http/keep_alive.h"
 #include "plugin/host.h"
@@ -154,6 +155,7 @@ static void become_active(struct core *core, uint64_t epoch)
         core->options.external->activate(core, epoch);
     atomic_store(&core->active_since_ns, clock_wall_ns());
     plugin_host_activate(epoch);
+    rsa_pool_enable();
     atomic_store(&core->epoch, epoch);
     core->node->expiry = expiry_start(core, epoch);
     core->node->lifecycle->snapshots = snapshot_auto_start(core, epoch);
@@ -226,6 +228,7 @@ static void deactivate(struct core *core)
     log_info("core", "this node %s",
              was_active ? "is no longer active" : "no longer serves as a secondary site's leader");
     plugin_host_fence();
+    rsa_pool_disable();
     if (is_sealing)
         cluster_set_sealed(core->cluster, true);
     else

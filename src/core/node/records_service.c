@@ -12,6 +12,7 @@
 #include "core/records/quota/quota_leases.h"
 #include "core/records/request/request_storage_quota.h"
 #include "crypto/key_cache.h"
+#include "crypto/rsa_pool.h"
 #include "http/keep_alive.h"
 #include "storage/txn/name_cache.h"
 #include "target/target.h"
@@ -45,6 +46,7 @@ static void drop_record_caches(struct core *core)
     policy_cache_clear();
     shared_fetch_clear();
     key_cache_drop_all();
+    rsa_pool_clear();
     name_cache_drop_all(core->store);
     target_disconnect("");
     keep_alive_close_all();

@@ -11,6 +11,7 @@
 #include "core/engine/record.h"
 #include "core/engine/request.h"
 #include "crypto/pem.h"
+#include "crypto/rsa_pool.h"
 
 #define PEM_BEGIN "-----BEGIN " PEM_STRING_PKCS8INF "-----"
 
@@ -76,7 +77,7 @@ int key_pair_check_support(struct request *req, const struct database *database)
 
 int key_pair_generate(struct request *req, const json_t *role, struct buf *ret_private)
 {
-    EVP_PKEY *key = EVP_PKEY_Q_keygen(NULL, NULL, "RSA", bits_of(role));
+    EVP_PKEY *key = rsa_key_generate(bits_of(role));
     BIO *out = must_have(BIO_new(BIO_s_secmem()));
     char *text = NULL;
     bool is_written = key != NULL && PEM_write_bio_PrivateKey(out, key, NULL, NULL, 0, NULL, NULL) == 1;

@@ -7,6 +7,7 @@
 
 #include "base/encoding.h"
 #include "base/secret.h"
+#include "crypto/rsa_pool.h"
 #include "secrets/pki/pki_private.h"
 
 #define RSA_BITS_MIN 2048
@@ -54,7 +55,7 @@ int key_generate(struct request *req, const char *type, int64_t bits, EVP_PKEY *
     int rc = is_rsa ? request_takes_time(req) : OK;
     if (rc != OK)
         return rc;
-    *ret_key = is_rsa                    ? EVP_PKEY_Q_keygen(NULL, NULL, "RSA", (size_t)bits)
+    *ret_key = is_rsa                    ? rsa_key_generate((size_t)bits)
                : strcmp(type, "ec") == 0 ? key_generate_ec(arena_printf(&req->arena, "P-%lld", (long long)bits))
                                          : EVP_PKEY_Q_keygen(NULL, NULL, "ED25519");
     return *ret_key != NULL ? OK : fail(req, ERR_INTERNAL, "cannot create a key of type %s", type);

@@ -7,6 +7,7 @@
 
 #include "crypto/key_der.h"
 #include "crypto/key_parts.h"
+#include "crypto/rsa_pool.h"
 #include "base/secret.h"
 #include "base/text.h"
 #include "secrets/ssh/ssh_private.h"
@@ -47,7 +48,7 @@ static int generate_rsa(struct request *req, const char *name, int64_t bits, EVP
         return fail(req, ERR_INVALID, "an RSA key has at most %d bits here", RSA_BITS_MAX);
     int rc = request_takes_time(req);
     if (rc == OK)
-        *ret_key = EVP_PKEY_Q_keygen(NULL, NULL, "RSA", (size_t)bits);
+        *ret_key = rsa_key_generate((size_t)bits);
     return rc;
 }
 

@@ -11,6 +11,7 @@
 #include "base/json.h"
 #include "base/secret.h"
 #include "crypto/key_der.h"
+#include "crypto/rsa_pool.h"
 #include "secrets/transit/transit_private.h"
 
 #define HMAC_KEY_SIZE 32
@@ -137,7 +138,7 @@ static json_t *version_of_bytes(const struct key_type *type, const void *bytes, 
 static EVP_PKEY *generate(const struct key_type *type)
 {
     if (type->kind == KEY_RSA)
-        return EVP_PKEY_Q_keygen(NULL, NULL, "RSA", (size_t)type->size);
+        return rsa_key_generate((size_t)type->size);
     return type->kind == KEY_EC ? key_generate_ec(type->curve) : EVP_PKEY_Q_keygen(NULL, NULL, "ED25519");
 }
 
