@@ -10,6 +10,7 @@ import {clearMessages, messages} from "./base/messages.js";
 import {tray} from "./base/once.js";
 import {forgetRights, rightsKnown} from "./base/rights.js";
 import {homeOf, namespace, session} from "./base/session.js";
+import ENGINES from "./engines/list.js";
 
 const BEFORE = /^\/ui\/vault\/(auth\/.+\/oidc\/callback|(?:.+\/)?identity\/oidc\/provider\/[^/]+\/authorize)$/;
 const PAGES = ["secrets", "enable", "leases", "expiring", "trace", "people", "policies", "logins", "cluster", "namespaces", "mount", "paths", "unwrap", "audit", "snapshots", "oidc", "mfa", "account", "approvals"];
@@ -22,8 +23,8 @@ function missing() {
 
 /** An engine's page is made only for a mount that can serve it, and gets that mount too. The mount's name may lack its last slash. */
 async function enginePage(name, place, query) {
+  if (!ENGINES.includes(name) || !place) throw new Error("There is no page at this address.");
   const [{default: page}, {usableMount}] = await Promise.all([import(`./engines/${name}.js`), import("./base/mount.js")]).catch(missing);
-  if (!place) throw new Error("This address names no engine.");
   const [mount] = await Promise.all([usableMount(place, ...STORES.includes(name) ? STORES : [name]), clockKnown()]);
   return page(mount.path === `${place}/` ? mount.path : place, query, mount);
 }

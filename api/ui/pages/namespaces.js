@@ -86,7 +86,7 @@ async function listOf(here) {
     const names = Object.keys(info).sort();
     return names.length === 0 ? empty("There are none here yet.") : panel(null, table(["Namespace", "State", ""], names.map(name => row(here, name, info[name]))));
   } catch (error) {
-    if (!(error instanceof Refused)) throw error;
+    if (!(error instanceof Refused && error.status === 403)) throw error;
     const names = await namespacesBelow();
     return [problem(error), names.length > 0 && panel(null, table(["Namespace"], names.map(name => [h("a", {href: homeOf(here + name.slice(0, -1))}, name)])))];
   }

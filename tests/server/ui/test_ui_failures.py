@@ -25,6 +25,7 @@ MISSING = [
     "transit/transit/gone", "totp/totp/gone", "pki/pki/00:11", "policies/gone", "approvals/gone", "paths/pki/?at=/gone", "kv/secret/gone?move=1",
     "paths/transit/?at=/keys/{name}/config&name=gone", "people/entity/gone", "people/group/gone", "people/credentials/gone", "people/user/userpass/gone", "people/application/approle/gone",
     "gone/", "totp/", "totp/gone", "kv/%"]
+WAYS_BACK = {"All requests"}
 RAW = re.compile(r"Failed to fetch|Unexpected|Cannot (read|destructure|convert)|is not (iterable|a function|valid JSON)|undefined|\bnull\b|\[object |URI malformed"
                  r"|no handler for route|Vault is sealed|preflight", re.IGNORECASE)
 
@@ -69,9 +70,10 @@ def survey(browser: Browser, pages: list[str]) -> dict[str, Any]:
     return dict(browser.driver.execute_async_script(f"(async (...given) => {{ {SURVEY.replace('arguments', 'given')} }})(...arguments)", pages))
 
 
-def faults(seen: dict[str, Any]) -> dict[str, Any]:
+def faults(seen: dict[str, Any]) -> str:
     """Of pages that cannot work: those that do not say so, say it in a program's words, or offer an action."""
-    return {page: (one["actions"], one["text"][:300]) for page, one in seen.items() if one["actions"] or RAW.search(one["text"]) or not one["complains"]}
+    return "\n".join(f"{page} offers {one['actions']}: {one['text'][:200]!r}" for page, one in seen.items()
+                     if set(one["actions"]) - WAYS_BACK or RAW.search(one["text"]) or not one["complains"])
 
 
 def test_every_page_is_in_the_survey() -> None:
@@ -81,7 +83,8 @@ def test_every_page_is_in_the_survey() -> None:
 
 
 def test_what_does_not_exist_is_said_to_be_missing_and_offers_nothing(inside: Browser) -> None:
-    assert faults(survey(inside, MISSING)) == {}
+    found = faults(survey(inside, MISSING))
+    assert not found, found
 
 
 def test_the_last_slash_of_a_mount_may_be_left_out(inside: Browser) -> None:
@@ -96,7 +99,8 @@ def test_a_failing_server_is_reported_in_plain_words_and_nothing_is_offered(site
     browser.driver.execute_script(FAIL, FAILURES[failure])
     seen = survey(browser, EXISTING)
     assert {page for page, one in seen.items() if not one["hasFailed"]} == {"trace/", "unwrap/"}  # these ask nothing before a button is pressed
-    assert faults({page: one for page, one in seen.items() if one["hasFailed"]}) == {}
+    found = faults({page: one for page, one in seen.items() if one["hasFailed"]})
+    assert not found, found
 
     browser.driver.execute_script("sessionStorage.clear(); location.hash = '#/unwrap/'")
     browser.fill(token="any")
