@@ -181,7 +181,7 @@ static void test_sizes(void **state)
     (void)state;
     for (size_t bits = 2048; bits <= 8192; bits += 512)
         request(bits);
-    WAIT_FOR(rsa_pool_stats().ready == 3 * RSA_POOL_DEPTH);
+    WAIT_FOR(rsa_pool_stats().ready == (uint64_t)3 * RSA_POOL_DEPTH);
     assert_int_equal(n_begun, 3 * RSA_POOL_DEPTH);
     for (size_t bits = 2048; bits <= 4096; bits += 1024) {
         EVP_PKEY *key = rsa_key_generate(bits);
@@ -328,7 +328,7 @@ static void test_threads(void **state)
 {
     (void)state;
     pthread_t threads[THREADS];
-    const size_t each = 2 * ROUNDS, n = THREADS * each;
+    const size_t each = (size_t)2 * ROUNDS, n = THREADS * each;
     uint64_t before = rsa_pool_stats().taken;
     pthread_barrier_init(&round_begins, NULL, THREADS);
     for (size_t i = 0; i < THREADS; i++)
