@@ -11,6 +11,7 @@
 #include "core/pipeline/verdict.h"
 #include "core/records/identity/holder.h"
 #include "core/records/namespace/namespace_former.h"
+#include "core/records/policy/entity_logins.h"
 #include "core/records/policy_advice/policy_findings.h"
 #include "sys/access.h"
 
@@ -27,7 +28,8 @@ const struct field sys_explain_fields[] = {
     BODY_FIELDS,
     {"accessor", FIELD_STRING, "The accessor of the token that sends the request."},
     {"entity_id", FIELD_STRING, "Instead of accessor: the entity of an assumed token."},
-    {"policies", FIELD_LIST, "Instead of accessor: the policies of an assumed token. Default: default."},
+    {"policies", FIELD_LIST,
+     "Instead of accessor: the policies of an assumed token. Default: those of the entity's logins."},
     {"remote_address", FIELD_STRING, "The client's IP address. Without it, a token's bound CIDRs are not checked."},
     {"drafts", FIELD_MAP, "Up to 16 policy texts by name, which are used instead of the stored ones."},
     {0},
@@ -170,6 +172,40 @@ static int check_entity(struct request *req, const char *id)
     return rc == ERR_NOTFOUND ? fail(req, ERR_INVALID, "no entity of this namespace has this ID") : rc;
 }
 
+/* Allowed is more than approval, which is more than a refusal. */
+static int rank_of(const json_t *answer)
+{
+    return json_flag(answer, "allowed", false) ? 2 : json_str_is(answer, "reason", "needs_approval");
+}
+
+/* Each login gives a token of its own, so a denial by one does not bind another. Answers for the one that gets most. */
+static int explain_logins(struct request *req, struct token *token, struct policy_drafts drafts)
+{
+    struct entity_logins logins;
+    json_t *best = NULL;
+    const size_t n_warnings = json_array_size(req->warnings);
+    int rc = entity_logins_load(req, token->entity_id, &logins);
+    for (size_t i = 0; rc == OK && i < json_array_size(logins.known); i++) {
+        const json_t *login = json_array_get(logins.known, i);
+        token->policies = json_list_at(login, "policies");
+        while (json_array_size(req->warnings) > n_warnings) /* each answer warns of the same path */
+            json_array_remove(req->warnings, n_warnings);
+        if ((rc = explain_request(req, token, NULL, drafts)) != OK)
+            return rc;
+        json_object_set(reply_tree(req), "login", json_object_get(login, "path"));
+        if (best == NULL || rank_of(reply_tree(req)) > rank_of(best))
+            request_own(req, best = json_incref(reply_tree(req)));
+    }
+    if (rc == OK && best == NULL)
+        rc = explain_request(req, token, NULL, drafts);
+    else if (rc == OK)
+        reply_data(req, json_incref(best));
+    for (size_t i = 0; rc == OK && i < json_array_size(logins.uncertain); i++)
+        reply_warn(req, "A login at %s can have policies that are not included. Ask about a token for those.",
+                   json_string_value(json_array_get(logins.uncertain, i)));
+    return rc;
+}
+
 static int explain_assumed_token(struct request *req, struct policy_drafts drafts)
 {
     const json_t *given = field_json(req, "policies");
@@ -180,9 +216,7 @@ static int explain_assumed_token(struct request *req, struct policy_drafts draft
     snprintf(token.hash, sizeof token.hash, "assumed%s", namespace_suffix(req));
     token.policies = given != NULL ? token_policies_clean(given) : json_pack("[s]", "default");
     request_own(req, token.policies);
-    if (given == NULL)
-        reply_warn(req, "Policies that the entity gets from a login are not included. Ask about a token for those.");
-    return explain_request(req, &token, NULL, drafts);
+    return given == NULL ? explain_logins(req, &token, drafts) : explain_request(req, &token, NULL, drafts);
 }
 
 int sys_policies_explain(struct request *req)

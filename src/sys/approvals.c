@@ -9,6 +9,7 @@
 #include "core/records/approval/approval.h"
 #include "core/records/audit/audit.h"
 #include "core/records/identity/holder.h"
+#include "core/records/identity/person.h"
 #include "core/records/identity/registry.h"
 #include "core/records/mount/mount.h"
 #include "core/records/namespace/namespace_former.h"
@@ -124,7 +125,7 @@ static int add_alias(struct request *req, const struct mount_table *mounts, cons
     json_t *shown = describe_identity(req, alias);
     json_object_update_new(shown,
                            json_pack("{s:s, s:s}", "mount_type", mount->type, "mount_accessor", mount->accessor));
-    if (!principal_alias_is_public(mount))
+    if (!alias_is_public(mount))
         json_object_set_new(shown, "name", json_string(""));
     json_array_append_new(aliases, shown);
     return OK;

@@ -210,7 +210,7 @@ static void set_holder(struct listing *listing, const struct row *row, json_t *i
     json_t *origin = json_pack("{s:s, s:s, s:s, s:s}", "entity", entry->entity_id, "display_name", entry->display_name,
                                "namespace", entry->login_namespace_id, "path", "");
     json_t *holder = origin_describe(listing->req, origin);
-    const char *name = json_str(holder, "entity_name", "");
+    const char *name = json_str(holder, "person_name", "");
     if (holder != NULL && may_see_holder(listing, row, holder))
         json_object_update_new(item, json_pack("{s:s, s:s}", "holder", *name != '\0' ? name : entry->display_name,
                                                "holder_id", json_str(holder, "entity_id", "")));

@@ -7,6 +7,7 @@
 #include "base/json.h"
 #include "core/context/core.h"
 #include "core/records/identity/origin.h"
+#include "core/records/identity/person.h"
 #include "core/records/lease/lease.h"
 #include "core/records/lease/lease_list.h"
 #include "core/records/lease/token_link.h"
@@ -83,11 +84,12 @@ static struct token *token_of(struct request *req, const char *id)
 }
 
 /* Who has it, in a token's own terms. Vault does not tell. */
-static void add_holder(json_t *data, const struct token *token)
+static void add_holder(struct request *req, json_t *data, const struct token *token)
 {
     json_object_set_new(data, "display_name", json_string(token->display_name));
     json_object_set_new(data, "entity_id", json_string(token->entity_id));
     json_object_set(data, "meta", token->meta != NULL ? token->meta : json_null());
+    person_add_name(req, token->entity_id, data);
 }
 
 /* Whether the caller has the token with that hash, or is of the same entity. */
@@ -119,7 +121,7 @@ static json_t *describe_token(struct request *req, const struct token *token, co
     if (!namespace_is_top(req->namespace))
         json_object_set_new(data, "namespace_path", json_string(req->namespace->path));
     if (may_see_holder(req, id, token->hash, token->record))
-        add_holder(data, token);
+        add_holder(req, data, token);
     return data;
 }
 
@@ -129,6 +131,7 @@ static void add_origin(struct request *req, json_t *data, const struct lease *le
     if (shown != NULL)
         json_object_update_new(data, json_pack("{s:s, s:s, s:n}", "display_name", json_str(shown, "display_name", ""),
                                                "entity_id", json_str(shown, "entity_id", ""), "meta"));
+    json_object_set(data, "person_name", json_object_get(shown, "person_name"));
     json_decref(shown);
 }
 
@@ -137,7 +140,7 @@ void sys_lease_add_holder(struct request *req, json_t *data, const char *hash, c
     struct token *token = NULL;
     bool is_stored = *hash != '\0' && token_lookup_hash(req, hash, &token) == OK;
     if (is_stored && namespace_is_within(token->namespace, req->token->namespace))
-        add_holder(data, token);
+        add_holder(req, data, token);
     else if (!is_stored && lease != NULL)
         add_origin(req, data, lease);
 }

@@ -13,13 +13,17 @@ static const char *path_of(struct arena *arena, const json_t *row)
     return arena_strndup(arena, id, slash != NULL ? (size_t)(slash + 1 - id) : 0);
 }
 
-/* The display name, followed by the role of the login: all applications of a method have the same display name. */
-static const char *holder_of(struct arena *arena, const json_t *row)
+/* A name, followed by the role of the login: all applications of a method have the same display name. */
+static const char *with_role(struct arena *arena, const json_t *row, const char *name)
 {
     const json_t *meta = json_object_get(row, "meta");
-    const char *name = json_str(row, "display_name", "");
     const char *role = json_str(meta, "role_name", json_str(meta, "role", ""));
     return strstr(name, role) != NULL ? name : arena_join(arena, name, *name != '\0' ? " " : "", role, NULL);
+}
+
+static const char *holder_of(struct arena *arena, const json_t *row)
+{
+    return with_role(arena, row, json_str(row, "person_name", json_str(row, "display_name", "")));
 }
 
 /* ---- Filtering ---- */
@@ -35,13 +39,14 @@ static bool has_words(struct arena *arena, const char *text, const char *words)
 
 bool lease_row_matches(struct arena *arena, json_t *row, const char *filter)
 {
-    const char *holder = holder_of(arena, row);
-    if (strcmp(filter, holder) == 0 || strcmp(filter, json_str(row, "lease_id", "")) == 0 ||
-        json_list_has(json_object_get(row, "names"), filter)) {
+    const char *holder = holder_of(arena, row), *login = json_str(row, "display_name", "");
+    if (strcmp(filter, holder) == 0 || strcmp(filter, with_role(arena, row, login)) == 0 ||
+        strcmp(filter, json_str(row, "lease_id", "")) == 0 || json_list_has(json_object_get(row, "names"), filter)) {
         json_object_set_new(row, "exact", json_true());
         return true;
     }
-    const char *text = arena_join(arena, path_of(arena, row), " ", json_str(row, "role", ""), " ", holder, NULL);
+    const char *text =
+        arena_join(arena, path_of(arena, row), " ", json_str(row, "role", ""), " ", holder, " ", login, NULL);
     return has_words(arena, text, filter);
 }
 

@@ -16,7 +16,7 @@ export async function search(page) {
   let cursor = "";
   do {
     const {data} = await page(cursor);
-    all.name = data.entity_name;
+    all.name = data.person_name;
     all.credentials.push(...data.credentials);
     all.secretIds.push(...data.secret_ids ?? []);
     all.secretIdLogins.push(...data.secret_id_logins ?? []);

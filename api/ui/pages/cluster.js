@@ -4,16 +4,32 @@ import {ask, leader, moved, Refused, read, write} from "../base/api.js";
 import {again, h, link} from "../base/dom.js";
 import {live} from "../base/live.js";
 import {announce} from "../base/messages.js";
-import {action, badge, button, head, panel, table} from "../base/parts.js";
+import {action, badge, button, head, notice, panel, table} from "../base/parts.js";
 import {findingsView, loadQuarantine} from "./cluster/findings.js";
 import {secondariesView, siteStatus} from "./cluster/sites.js";
 
 const LOOK_MS = 250, LOOKS = 40; // polling until another node leads
 
+/** Returns {text, isLost} if removing a healthy voter leaves a quorum that counts on nodes which are not healthy. */
+function quorumWithout(id, servers) {
+  const voters = Object.values(servers).filter(({status}) => ["leader", "voter"].includes(status));
+  const rest = voters.filter(node => node.id !== id), down = rest.filter(node => !node.healthy);
+  if (down.length === 0 || !voters.find(node => node.id === id)?.healthy) return null;
+  const needed = Math.floor(rest.length / 2) + 1, healthy = rest.length - down.length, isLost = healthy < needed;
+  return {isLost, text: `Not healthy: ${down.map(node => node.name).join(", ")}. Without this node, the quorum is ${needed} of ${rest.length} voters, and the healthy ones are ${healthy}. ${
+    isLost ? "The cluster would lose its quorum and stop serving requests. " : ""}Repair or remove the unhealthy nodes first.`};
+}
+
+/** The state is read again, because the row may be older than a node's failure. */
+async function removalQuestion({id, name}) {
+  const quorum = quorumWithout(id, (await read("sys/storage/raft/autopilot/state")).data.servers);
+  return [`Remove ${name} from the cluster?`, {about: "It no longer counts towards the quorum. It can rejoin only as a new node, without its data.",
+    details: quorum && notice("warn", h("p", null, quorum.text)), typed: quorum?.isLost ? name : undefined, verb: "Remove"}];
+}
+
 /** Removes a node that will not return. Until then, the node still counts towards the quorum. */
-const removal = ({id, name}) => h("div", {className: "actions"}, button("Remove", () => write("sys/storage/raft/remove-peer", {server_id: id}).then(again), {
-  kind: "quiet danger", ariaLabel: `Remove ${name}`, needs: "update sys/storage/raft/remove-peer",
-  asks: [`Remove ${name} from the cluster?`, {about: "It no longer counts towards the quorum. It can rejoin only as a new node, without its data.", verb: "Remove"}]}));
+const removal = node => h("div", {className: "actions"}, button("Remove", () => write("sys/storage/raft/remove-peer", {server_id: node.id}).then(again),
+  {kind: "quiet danger", ariaLabel: `Remove ${node.name}`, needs: "update sys/storage/raft/remove-peer", asks: () => removalQuestion(node)}));
 
 async function stepDown() {
   const {is_self: isLeader, leader_address: before} = await leader();

@@ -13,12 +13,13 @@ const STATES = {pending: ["being created"], lingering: ["ended, but still works"
 const SHOWN_STATES = ["active", ...Object.keys(STATES)].join();
 const ANY_ROLE = "*"; // of a path with too many logins to tell their roles apart
 const ROWS = 100;
+const CHECKED_MAX = 20000; // leases that the overview reads, beyond its samples, to find failing revocations
 const TYPING_MS = 200;
 
 const isLogin = prefix => prefix.startsWith("auth/");
 
 /** Returns the name of whoever logged in, plus the role, which applications usually have. */
-function holderOf({display_name: name = "", meta}) {
+function holderOf({display_name: login = "", person_name: name = login, meta}) {
   const role = meta?.role_name ?? meta?.role ?? "";
   return name.includes(role) ? name : `${name} ${role}`.trim();
 }
@@ -54,6 +55,20 @@ function groupsOf(listing) {
   const parts = bestMatches(listing.items), sampled = new Set(parts.filter(part => part.unread).map(part => part.path));
   const groupOf = ({path, role}) => ({path, role: !isLogin(path) ? "" : sampled.has(path) ? ANY_ROLE : role});
   return [...Map.groupBy(parts, part => `${part.path} ${groupOf(part).role}`)].sort(([a], [b]) => a.localeCompare(b)).map(([, same]) => sum(listing, groupOf(same[0]), same));
+}
+
+/**
+ * The server reads only a sample of a large group, which may miss a revocation that fails. This counts those in `counts`, by path,
+ * for as many groups of credentials as CHECKED_MAX allows.
+ */
+async function countFailing(groups, counts) {
+  let room = CHECKED_MAX;
+  for (const {path, count} of groups.filter(group => group.isSampled && !group.isPartial && !isLogin(group.path) && !counts.has(group.path))) {
+    if (count > room) continue;
+    room -= count;
+    const {items, refused} = await listingOf({path}, {filter: "", state: "failing"}, {groups: "true"}).more(Infinity);
+    if (!refused) counts.set(path, items.reduce((n, part) => n + part.count, 0));
+  }
 }
 
 const numberOf = ({count, isPartial}) => `${count.toLocaleString("en")}${isPartial ? "+" : ""}`;
@@ -95,12 +110,19 @@ function revokeAll(group, search, {kind, named}) {
 
 const SOME = 3; // the number of holders that a row names
 
-function groupRow(group, search) {
-  const {path, role, holders, failing, isSampled} = group, given = Object.entries(search).filter(([, value]) => value);
+/** checked: the number of failing revocations in all of a sampled group, if that is known. */
+function failingOf({path, role, failing, isSampled}, checked) {
+  const count = checked ?? failing, isPartial = isSampled && checked === undefined;
+  if (count > 0) return badge(`${numberOf({count, isPartial})} ${STATES.failing[0]}`, "bad");
+  return isPartial && !isLogin(path) && h("small", null, h("a", {href: link("leases", path, {role, state: "failing"})}, "Look for failed revocations"));
+}
+
+function groupRow(group, search, checked) {
+  const {path, role, holders, isSampled} = group, given = Object.entries(search).filter(([, value]) => value);
   const others = holders.length > SOME ? " and others" : isSampled && holders.length > 0 ? " and perhaps others" : "";
   return [
     h("a", {href: link("leases", path, [["role", role], ...given])}, purpose(group)), holders.slice(0, SOME).join(", ") + others, h("code", null, path),
-    h("span", null, numberOf(group), failing > 0 && [" ", badge(`${numberOf({count: failing, isPartial: isSampled})} ${STATES.failing[0]}`, "bad")]),
+    h("span", null, numberOf(group), " ", failingOf(group, checked)),
     h("div", {className: "actions"}, revokeAll(group, search, {kind: "quiet danger", named: true})),
   ];
 }
@@ -123,15 +145,16 @@ function leaseRow(lease, title) {
   const actions = h("div", {className: "actions"}, renewable && button("Renew", renew, {kind: "quiet", needs: "update sys/leases/renew"}),
     button("Revoke", end, {kind: "quiet danger", needs: "update sys/leases/revoke",
       asks: [`${title}: revoke the lease ${short}${holder && ` of ${holder}`}?`, {about: consequence(id), verb: "Revoke"}]}));
-  return [[h("code", null, short), lease.outlives_token && [" ", badge("outlives its login")]], entity ? h("a", {href: link("people", `entity/${entity}`)}, holder) : holder, issued && when(issued), time, actions];
+  return [[h("code", null, short), lease.outlives_token && [" ", badge("outlives its login")]], entity ? [h("a", {href: link("people", `entity/${entity}`)}, holder), " ", h("small", null, lease.display_name)] : holder,
+    issued && when(issued), time, actions];
 }
 
 // ---- The two views. Each is {listing, more(bounds), render()}; render() returns null if there is nothing to show. ----
 
 function overview(prefix, search) {
-  const listing = new Listing(prefix, {...queryOf(search), groups: "true", limit: ROWS});
-  return {listing, more: bounds => listing.more(ROWS, bounds),
-    render: () => (listing.items.length > 0 ? table(["For", "Held by", "Path", "Leases", ""], groupsOf(listing).map(group => groupRow(group, search))) : null)};
+  const listing = new Listing(prefix, {...queryOf(search), groups: "true", limit: ROWS}), failing = new Map();
+  return {listing, more: bounds => listing.more(ROWS, bounds).then(() => countFailing(groupsOf(listing), failing)),
+    render: () => (listing.items.length > 0 ? table(["For", "Held by", "Path", "Leases", ""], groupsOf(listing).map(group => groupRow(group, search, failing.get(group.path)))) : null)};
 }
 
 function groupView(group, search) {

@@ -1,15 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 // Traces a leaked credential to its holder. The value may be a token, so it is never put into the URL.
 import {REVOKING} from "../base/answer.js";
-import {write} from "../base/api.js";
+import {dataAt, each, mounts, orElse, write} from "../base/api.js";
 import {h} from "../base/dom.js";
 import {expiry, holdingsHref, publicName, revokeOne, search, titleOf, unreadNotice} from "../base/holdings.js";
 import {action, badge, button, empty, field, head, panel, table, when} from "../base/parts.js";
 
-const NONE = "No credential matches. It may still work: static roles, batch tokens and some AWS sessions cannot be found this way. Search the audit log with coffer audit search -value.";
+const NONE = "No credential matches. Revoked and expired ones are not listed. Static roles, batch tokens and some AWS sessions cannot be found this way, even if they work. "
+  + "Search the audit log with coffer audit search -value.";
+
+const CONSEQUENCES = {
+  lease: REVOKING,
+  token: "Its child tokens end too, and so do the credentials that any of them obtained. Credentials marked \"outlives its login\", certificates without a lease, "
+    + "secret IDs and orphan tokens keep working: they are listed with everything that its holder has.",
+  secret_id: "Tokens from earlier logins keep working.",
+};
 
 const code = text => text && h("code", null, text);
-const who = origin => origin && [origin.display_name, origin.role && `, role ${origin.role}`, ", from ", code(origin.login_path)];
+const who = origin => origin && [origin.person_name ?? origin.display_name, origin.role && `, role ${origin.role}`, ", from ", code(origin.login_path)];
 
 const holdingsLink = (text, origin) => origin?.entity_id && action(text, holdingsHref(origin));
 
@@ -18,15 +26,26 @@ function result(credential) {
   const end = async () => {
     const answer = await revokeOne(credential);
     state.replaceChildren(answer?.warnings?.length > 0 ? badge("revoked, with a warning", "warn") : badge("revoked", "bad"));
+    revoking[0].remove();
   };
+  const about = [CONSEQUENCES[credential.type], credential.revoke_note].filter(Boolean).join(" ");
+  const revoking = button(credential.type === "token" ? "Revoke this token" : "Revoke only this", end, {kind: "danger", asks: [`Revoke ${publicName(credential)}?`, {about, verb: "Revoke"}]});
   const facts = [
     ["Held by", who(holder) ?? (!creator && "not recorded, or in a parent namespace")], ["Created by", who(creator)], ["State", state],
     ["Accessor of its token", credential.type === "lease" && code(holder?.accessor)],
     ["Names", code(credential.names.join(", "))], ["ID", code(id)], ["Issued", credential.issue_time && when(credential.issue_time)], ["Expires", expiry(credential)],
   ];
   return panel(titleOf(credential), table(null, facts.filter(([, value]) => value)),
-    h("div", {className: "actions"}, holdingsLink("Everything that its holder has", holder), holdingsLink("Everything that its creator has", creator),
-      button("Revoke only this", end, {kind: "danger", asks: [`Revoke ${publicName(credential)}?`, {about: credential.type === "lease" && REVOKING, verb: "Revoke"}]})));
+    h("div", {className: "actions"}, holdingsLink("Everything that its holder has", holder), holdingsLink("Everything that its creator has", creator), revoking));
+}
+
+/** The search skips revoked certificates, so the PKI mounts are asked for a value that may be a serial number. */
+async function revokedCertificates(value) {
+  const serial = /^[\da-f]{2}([:-]?[\da-f]{2}){0,19}$/i.test(value) && value.toLowerCase().match(/[\da-f]{2}/g).join(":");
+  const paths = serial ? Object.entries((await mounts()).secret).filter(([, {type}]) => type === "pki").map(([path]) => path) : [];
+  const times = await each(paths, async path => (await orElse(null, dataAt(`${path}cert/${serial}`)))?.revocation_time);
+  return paths.flatMap((path, n) => (times[n] > 0 ? [panel(`Certificate at ${path}`,
+    table(null, [["State", [badge("revoked", "bad"), " ", when(new Date(times[n] * 1000).toISOString())]], ["Serial number", code(serial)]]))] : []));
 }
 
 export default function tracePage() {
@@ -35,7 +54,8 @@ export default function tracePage() {
     const {value} = input;
     results.replaceChildren();
     const found = await search(cursor => write("sys/leases/find", {value, cursor}));
-    results.append(h("div", null, unreadNotice(found), found.credentials.length > 0 ? found.credentials.map(result) : empty(NONE)));
+    const panels = found.credentials.length > 0 ? found.credentials.map(result) : await revokedCertificates(value.trim());
+    results.append(h("div", null, unreadNotice(found), panels.length > 0 ? panels : empty(NONE)));
   };
   return [
     head("Trace a key", {about: "Find out who holds a credential, and revoke it."}),

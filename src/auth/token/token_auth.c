@@ -9,8 +9,10 @@
 #include "auth/token/create.h"
 #include "auth/token/role.h"
 #include "core/engine/record.h"
+#include "core/engine/warning_header.h"
 #include "core/records/identity/holder.h"
 #include "core/engine/request.h"
+#include "core/records/identity/person.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/token/token.h"
 #include "storage/txn/txn.h"
@@ -41,6 +43,10 @@ static int reply_token(struct request *req, const struct token *token, const cha
     buf_reserve(&text, 1024);
     token_put(&text, req, &shown, policies, show_id);
     reply_data_text(req, &text);
+    if (request_prefers_body(req)) {
+        reply_data(req, json_incref(reply_tree(req)));
+        person_add_name(req, token->entity_id, reply_tree(req));
+    }
     return OK;
 }
 

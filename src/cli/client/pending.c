@@ -122,7 +122,7 @@ static void show_progress(struct waiter *waiter, const char *line)
 static const char *why_refused(struct cli *cli, const json_t *approval)
 {
     const json_t *denial = json_map_at(approval, "denial");
-    const char *name = json_str(denial, "entity_name", ""), *reason = json_str(denial, "reason", "");
+    const char *name = json_str(denial, "person_name", ""), *reason = json_str(denial, "reason", "");
     if (denial == NULL)
         return "the requester's token has ended, or has lost access to the path";
     return printable_line(cli, cli_printf(cli, "%s has denied the request%s%s", *name != '\0' ? name : "an operator",

@@ -25,12 +25,12 @@ static int print_value(struct cli *cli, const json_t *value)
     return EXIT_OK;
 }
 
-/* The name that a first login generates for an entity says less than the name of the login. */
+/* A deleted entity has no name. */
 static const char *requester_name(struct cli *cli, const json_t *approval)
 {
     const json_t *requester = json_map_at(approval, "requester");
-    const char *name = text_at(cli, requester, "entity_name");
-    return *name == '\0' || str_starts_with(name, "entity_") ? text_at(cli, requester, "display_name") : name;
+    const char *name = text_at(cli, requester, "person_name");
+    return *name == '\0' ? text_at(cli, requester, "display_name") : name;
 }
 
 static const char *request_line(struct cli *cli, const json_t *approval)
@@ -105,7 +105,7 @@ static void print_approval(struct cli *cli, const json_t *approval)
     table_row(&table, "State", state_text(cli, approval));
     table_row_if_set(&table, "Needs", text_at(cli, approval, "needs"));
     table_row_if_set(&table, "Approvals", pending_progress(cli, approval));
-    table_row_if_set(&table, "Denied by", text_at(cli, denial, "entity_name"));
+    table_row_if_set(&table, "Denied by", text_at(cli, denial, "person_name"));
     table_row_if_set(&table, "Denied because", text_at(cli, denial, "reason"));
     table_row(&table, "Expires", text_at(cli, approval, "expire_time"));
     output_table(&table);

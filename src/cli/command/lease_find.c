@@ -16,7 +16,7 @@ static void add_origin(struct cli *cli, struct table *table, const json_t *crede
 {
     static const char *const members[] = {"login_path", "role", "accessor", "entity_id", "entity_name"};
     const json_t *origin = json_map_at(credential, name);
-    table_row_if_set(table, name, json_str(origin, "display_name", ""));
+    table_row_if_set(table, name, json_str(origin, "person_name", json_str(origin, "display_name", "")));
     for (size_t i = 0; i < sizeof members / sizeof members[0]; i++)
         table_row_if_set(table, cli_printf(cli, "%s_%s", name, members[i]), json_str(origin, members[i], ""));
 }
@@ -128,7 +128,8 @@ int lease_find(struct cli *cli)
     if (field == NULL)
         print_found(cli, found);
     return cli_refuse(
-        "No credential matches in the namespaces that you may search. It may still work: static roles, batch\n"
-        "tokens and some AWS sessions cannot be found this way. To see who received it:\n\n"
+        "No credential matches in the namespaces that you may search. Revoked and expired ones are not listed.\n"
+        "Static roles, batch tokens and some AWS sessions cannot be found this way, even if they work. To see who\n"
+        "received it:\n\n"
         "    coffer audit search -value=VALUE FILE...");
 }

@@ -123,7 +123,7 @@ static void add_row(struct cli *cli, struct table *table, const json_t *lease, b
         table_cell(table, json_str(lease, members[i], ""));
     table_cell(table, json_str(lease, "works_until", json_str(lease, "expire_time", "")));
     if (shows_holders(cli)) {
-        table_cell(table, json_str(lease, "display_name", ""));
+        table_cell(table, json_str(lease, "person_name", json_str(lease, "display_name", "")));
         table_cell(table, cli_text(json_array_get(json_list_at(lease, "names"), 0)));
     }
     if (has_errors)

@@ -102,6 +102,7 @@ static void print_explanation(struct cli *cli, const json_t *data)
     if (json_list_at(data, "capabilities") != NULL)
         table_row(&table, "Rule",
                   cli_printf(cli, "%s [%s]", json_str(data, "rule", ""), join_member(cli, data, "capabilities")));
+    table_row_if_set(&table, "Login", json_str(data, "login", ""));
     if (json_list_at(data, "policies") != NULL)
         table_row(&table, "Policies", join_member(cli, data, "policies"));
     json_array_foreach(json_list_at(data, "overridden"), i, rule) {
@@ -194,7 +195,9 @@ static const char *name_of(struct cli *cli, const json_t *principal)
 {
     const char *name = json_str(principal, "name", ""), *logins = join_member(cli, principal, "logins");
     const char *namespace = json_str(principal, "namespace", "");
-    if (*logins != '\0')
+    if (json_str_is(principal, "type", "entity"))
+        name = json_str(principal, "person_name", name);
+    if (*logins != '\0' && strchr(name, '(') == NULL)
         name = cli_printf(cli, "%s (%s)", name, logins);
     return *namespace != '\0' ? cli_printf(cli, "%s in %s", name, namespace) : name;
 }

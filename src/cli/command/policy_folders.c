@@ -83,7 +83,7 @@ static void find_cells(struct cli *cli, const json_t *principal, const json_t *e
         [NAME] = json_str(principal, "name", ""),
         [ID] = json_str(principal, "id", ""),
         [NAMESPACE] = json_str(principal, "namespace", ""),
-        [ENTITY] = json_str(principal, json_str_is(principal, "type", "entity") ? "name" : "entity_name", ""),
+        [ENTITY] = json_str(principal, "person_name", ""),
         [LOGINS] = joined(cli, principal, "logins"),
         [OPERATIONS] = joined(cli, entry, "operations"),
         [WHERE] = json_str(entry, "where", ""),

@@ -26,9 +26,9 @@ static json_t *all_policies(const json_t *token)
 static const char *name_of(struct cli *cli, const json_t *token)
 {
     const json_t *meta = json_map_at(token, "meta");
-    const char *name = json_str(token, "display_name", ""),
+    const char *name = json_str(token, "person_name", json_str(token, "display_name", "")),
                *role = json_str(meta, "role_name", json_str(meta, "role", ""));
-    return *role != '\0' ? cli_printf(cli, "%s (role %s)", name, role) : name;
+    return strstr(name, role) == NULL ? cli_printf(cli, "%s (role %s)", name, role) : name;
 }
 
 static const char *time_left(struct cli *cli, const json_t *token)
@@ -55,6 +55,7 @@ static int whoami(struct cli *cli)
     struct table table;
     const char *key;
     api_stop_wrapping(cli);
+    api_set_header(cli, "Prefer", "return=representation"); /* for person_name */
     if (api_read(cli, "auth/token/lookup-self", NULL, &secret) != OK)
         return cli_fail(cli, "Error looking up token");
     json_t *facts = cli_keep(cli, describe_token(cli, json_map_at(secret, "data")));

@@ -5,6 +5,8 @@
 #include <ctype.h>
 #include <string.h>
 
+#define NAME_RULE "a name here can have only A-Z, a-z, 0-9 and \"_\", and between those also "
+
 const char *operation_name(enum operation operation)
 {
     static const char *const names[] = {
@@ -49,7 +51,13 @@ static size_t rest_length(const char *at, const char *tail)
 
 enum fit { FITS_NOT, FITS, FITS_AS_DIR }; /* the last: but for the slash at the pattern's end */
 
-static enum fit fit(const char *pattern, const char *path, json_t *captures)
+static const char *inner_characters(char sigil)
+{
+    return sigil == '@' ? "-.@" : "-.";
+}
+
+/* With `refusing`, any segment passes as a name, and *refusing is set to the sigil of one that is none. */
+static enum fit fit_loosely(const char *pattern, const char *path, json_t *captures, char *refusing)
 {
     while (*pattern != '\0') {
         if (*path == '\0')
@@ -61,7 +69,11 @@ static enum fit fit(const char *pattern, const char *path, json_t *captures)
             return len > 0 ? FITS : FITS_NOT;
         }
         if (*pattern == ':' || *pattern == '@') {
-            size_t name_len = strcspn(pattern + 1, "/"), len = name_length(path, *pattern == '@' ? "-.@" : "-.");
+            size_t name_len = strcspn(pattern + 1, "/"), len = name_length(path, inner_characters(*pattern));
+            if (len == 0 && refusing != NULL) {
+                *refusing = *pattern;
+                len = strcspn(path, "/");
+            }
             if (len == 0)
                 return FITS_NOT;
             keep(captures, pattern + 1, name_len, path, len);
@@ -72,6 +84,21 @@ static enum fit fit(const char *pattern, const char *path, json_t *captures)
         }
     }
     return *path == '\0' ? FITS : FITS_NOT;
+}
+
+static enum fit fit(const char *pattern, const char *path, json_t *captures)
+{
+    return fit_loosely(pattern, path, captures, NULL);
+}
+
+const char *router_name_rule(const struct route *routes, const char *path)
+{
+    for (const struct route *route = routes; route != NULL && route->path != NULL; route++) {
+        char sigil = '\0';
+        if (fit_loosely(route->path, path, NULL, &sigil) == FITS && sigil != '\0')
+            return sigil == '@' ? NAME_RULE "\"-\", \".\" and \"@\"" : NAME_RULE "\"-\" and \".\"";
+    }
+    return NULL;
 }
 
 bool router_fits(const char *pattern, const char *path, json_t *captures)

@@ -32,6 +32,9 @@ bool router_folds(struct request *req);
 /* A capture as the client spelled it, for replies and display names. Never look a record up by it. */
 const char *capture_as_sent(struct request *req, const char *name);
 
+/* If a route would have the path but for the characters of a name, says which it accepts. Otherwise NULL. */
+const char *router_name_rule(const struct route *routes, const char *path);
+
 /* Whether a path fits the pattern of a route; captures go into `captures` (an object, or NULL). */
 bool router_fits(const char *pattern, const char *path, json_t *captures);
 

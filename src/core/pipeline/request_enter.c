@@ -344,7 +344,9 @@ static int say_no_route(struct request *req)
         return fail(req, ERR_NOTFOUND, "no handler for route \"%s\". route entry not found.", req->path);
     if (req->pipeline->route_rc == ERR_UNSUPPORTED)
         return fail(req, ERR_UNSUPPORTED, "1 error occurred:\n\t* unsupported operation\n\n");
-    return fail(req, ERR_NOTFOUND, "1 error occurred:\n\t* unsupported path\n\n");
+    const char *rule = router_name_rule(request_routes(req), req->mount_relative);
+    return fail(req, ERR_NOTFOUND, "1 error occurred:\n\t* unsupported path%s%s\n\n", rule != NULL ? ": " : "",
+                rule != NULL ? rule : "");
 }
 
 /* A directory takes a name for the same whatever blanks are in and around it. Changes the path. */

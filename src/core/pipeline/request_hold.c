@@ -26,6 +26,7 @@
 #include "core/pipeline/unsupported.h"
 #include "core/pipeline/verdict.h"
 #include "core/pipeline/wrapping.h"
+#include "core/records/identity/person.h"
 
 /* What an unwrap passes to the request that it restarts as. Owned by the arena, and kept when the request restarts. */
 struct execution {
@@ -204,8 +205,8 @@ bool hold_is_own_unwrap(const struct request *req)
 
 static const char *denier_name(struct request *req, const json_t *denial)
 {
-    const char *name = approval_entity_name(req, denial);
-    return name[0] != '\0' ? name : json_str_is(denial, "entity", "") ? "a root token" : "a deleted entity";
+    const char *name = person_name(req, json_str(denial, "entity", ""));
+    return name != NULL ? name : json_str_is(denial, "entity", "") ? "a root token" : "a deleted entity";
 }
 
 static int refuse_unless_approved(struct request *req, const struct approval *approval)

@@ -11,7 +11,8 @@ coffer_layer(coffer_core_records SOURCES
     event/event.c event/event_backfill.c event/event_outcome.c event/event_record.c event/event_timer.c
     expiry/expiry_order.c expiry/grace.c expiry/lease_wish.c expiry/quarantine_record.c
     external_key/contact.c external_key/store.c external_key/use.c
-    identity/history.c identity/alias_index.c identity/holder.c identity/login_alias.c identity/member.c identity/origin.c identity/registry.c
+    identity/history.c identity/alias_index.c identity/holder.c identity/login_alias.c identity/member.c identity/origin.c
+    identity/person.c identity/registry.c
     lease/due_list.c lease/held.c lease/lease.c lease/lease_abandon.c lease/lease_attempt.c lease/lease_begin.c lease/lease_event.c
     lease/lease_failing.c lease/lease_grace.c lease/lease_index.c lease/lease_list.c lease/lease_lock.c lease/lease_names.c lease/lease_revoke.c
     lease/lease_revoke_request.c lease/lease_state.c lease/lease_sweep.c lease/lease_tombstone.c lease/lease_walk.c lease/orphans.c
@@ -27,7 +28,7 @@ coffer_layer(coffer_core_records SOURCES
     oidc/issuer.c oidc/mount_token.c oidc/signing_key.c
     plugin/catalog.c plugin/monitor.c plugin/needs.c plugin/uses.c
     policy/login_denial.c policy/login_policies.c policy/password.c policy/password_store.c
-    policy/principal.c policy/salvage_lock.c
+    policy/entity_logins.c policy/principal.c policy/salvage_lock.c
     policy/policy.c policy/policy_acl.c policy/policy_closure.c policy/policy_decide.c policy/policy_describe.c
     policy/policy_beat.c policy/policy_carry.c policy/policy_guards.c policy/policy_names.c policy/policy_place.c
     policy/policy_escape.c policy/policy_events.c policy/policy_match.c policy/policy_parameters.c policy/policy_spelling.c

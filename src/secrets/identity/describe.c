@@ -5,7 +5,9 @@
 
 #include "base/json.h"
 #include "base/text.h"
+#include "core/engine/warning_header.h"
 #include "core/records/identity/holder.h"
+#include "core/records/identity/person.h"
 #include "core/records/mount/mount.h"
 #include "core/records/namespace/namespace.h"
 #include "secrets/identity/identity_private.h"
@@ -119,6 +121,8 @@ int describe_entity(struct request *req, const json_t *entity)
     json_object_set_new(data, "disabled", json_boolean(json_flag(entity, "disabled", false)));
     json_object_set_new(data, "merged_entity_ids", or_null(entity, "merged"));
     json_object_set_new(data, "namespace_id", json_string(req->namespace->id));
+    if (request_prefers_body(req))
+        person_add_name(req, json_str(entity, "id", ""), data);
     reply_data(req, data);
     int rc = add_aliases(req, entity, data);
     return rc == OK ? add_groups(req, entity, data) : rc;

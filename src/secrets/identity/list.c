@@ -3,6 +3,8 @@
  * list.c — the lists: with each id goes, in key_info, what a table of them shows.
  */
 #include "base/json.h"
+#include "core/engine/warning_header.h"
+#include "core/records/identity/person.h"
 #include "secrets/identity/identity_private.h"
 
 typedef int describe_fn(struct request *req, const json_t *record, json_t *info);
@@ -35,6 +37,10 @@ static int describe_entity_shortly(struct request *req, const json_t *entity, js
     if (json_array_size(aliases) > 0)
         json_object_set(info, "aliases", aliases);
     json_decref(aliases);
+    if (request_prefers_body(req)) {
+        person_add_name(req, json_str(entity, "id", ""), info);
+        json_object_set_new(info, "disabled", json_boolean(json_flag(entity, "disabled", false)));
+    }
     return rc;
 }
 

@@ -338,6 +338,24 @@ static int match_at_mounts(struct request *req, struct lookup *lookup,
     return rc;
 }
 
+/* A name such as "ann@example.com (oidc/d46a…)" is searched by its first part, and must then match as a whole. */
+static int match_person_name(struct request *req, struct lookup *lookup)
+{
+    const char *end = strstr(lookup->name, " ("), *id;
+    const struct subject nobody = {0};
+    struct related candidates = {.subject = &nobody, .found = owned(req, json_object())};
+    json_t *one;
+    if (end == NULL)
+        return OK;
+    json_t *names = owned(req, json_pack("[s%]", lookup->name, (size_t)(end - lookup->name)));
+    int rc = search_names(req, &(struct search){.related = &candidates, .names = names});
+    json_object_foreach(candidates.found, id, one) {
+        if (rc == OK && json_str_is(one, "person_name", lookup->name))
+            rc = add_match(req, lookup, id);
+    }
+    return rc;
+}
+
 static int look_up_name(struct request *req, struct lookup *lookup)
 {
     const char *id = NULL;
@@ -348,6 +366,8 @@ static int look_up_name(struct request *req, struct lookup *lookup)
         rc = match_at_mounts(req, lookup, match_current);
     if (rc == OK && json_object_size(lookup->matches) == 0)
         rc = match_at_mounts(req, lookup, match_former);
+    if (rc == OK && json_object_size(lookup->matches) == 0 && *field_str(req, "mount", "") == '\0')
+        rc = match_person_name(req, lookup);
     if (rc != OK)
         return rc;
     if (json_object_size(lookup->matches) == 1)

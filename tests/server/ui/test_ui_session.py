@@ -135,7 +135,7 @@ def test_single_sign_on_is_set_up_with_the_forms_and_a_draft_outlasts_a_login_wi
         wait_for("that window closes", lambda: browser.driver.window_handles == [first])
 
         log_in(site, browser, admin_token(site), "#/people")
-        browser.press("ann@example.com (ann) oidc/")
+        browser.press("ann@example.com (oidc/ann) oidc/")
         browser.sees("admin role staff at oidc/")
         browser.sees("only the role of their latest login is shown")
     finally:

@@ -297,10 +297,10 @@ ACCESS = {
         says="revoked", record=LOGIN, colleague=END_LOGIN, warns="revoked"),
     "trace a token": Job(
         made_in="pages/trace:tracePage", given=A_LOGIN, rights={"sys/leases/find": "update sudo"}, page="trace", steps=[fill(value="$client_token"), press("Trace")],
-        says="userpass-$name", colleague=END_LOGIN, warns="No credential matches"),
+        says="$name, from", colleague=END_LOGIN, warns="No credential matches"),
     "revoke a traced token": Job(
         made_in="pages/trace:result", given=A_LOGIN, rights={"sys/leases/find": "update sudo", "auth/token/revoke-accessor": "update"}, page="trace",
-        steps=[fill(value="$client_token"), press("Trace"), press("Revoke only this"), confirm("Revoke", "$accessor")], says="revoked", record=LOGIN, colleague=END_LOGIN, warns="revoked"),
+        steps=[fill(value="$client_token"), press("Trace"), press("Revoke this token"), confirm("Revoke", "$accessor")], says="revoked", record=LOGIN, colleague=END_LOGIN, warns="revoked"),
     "revoke all leases of a row": Job(
         made_in="pages/leases:revokeAll", given=A_LOGIN, rights={**LOOKUP, "sys/leases/revoke": "update"}, page=LOGINS, steps=[press("Revoke all"), confirm("Revoke", "revoke 1 lease?")],
         says="Revoked 1 of 1 lease", record=LOGIN, colleague=END_LOGIN, warns="Revoked 1 of 1 lease"),

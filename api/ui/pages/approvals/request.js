@@ -31,7 +31,7 @@ function approvedView(request, places) {
 }
 
 function deniedView(request) {
-  const {entity_name: name, reason, time} = request.denial;
+  const {person_name: name, reason, time} = request.denial;
   if (isCancelled(request)) return status("plain", "Cancelled.", ["The requester withdrew the request ", when(time), "."]);
   return status("bad", name ? `Denied by ${name}.` : "Denied.", reason ? `Reason: ${reason}` : "No reason was given.");
 }

@@ -5,8 +5,8 @@ import {badge, when} from "../../base/parts.js";
 /** "Read aws/creds/admin" */
 export const titleOf = ({request_operation: operation, request_path: path}) => `${operation[0].toUpperCase()}${operation.slice(1)} ${path}`;
 
-/** Prefers the login's name if the entity has only the meaningless name that a login generates. */
-export const requesterOf = ({requester: {entity_name: name, display_name: login}}) => (name && !name.startsWith("entity_") ? name : login || name);
+/** A deleted entity has no name. */
+export const requesterOf = ({requester: {person_name: name, display_name: login}}) => name ?? login;
 
 /** The server's clock may be ahead, but a request was never made "in 1 second". */
 export const askedAt = ({creation_time: time}) => when(new Date(Math.min(Date.parse(time), Date.now())).toISOString());

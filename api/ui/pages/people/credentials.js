@@ -8,7 +8,6 @@ import {action, badge, button, copier, counted, empty, head, notice, panel, prob
 import {namespace} from "../../base/session.js";
 import {shellLine} from "../../base/shell.js";
 import {ownLockoutWarning} from "./lockouts.js";
-import {nameOf} from "./methods.js";
 import {secretIdsPanel} from "./secret_ids.js";
 
 const PAUSE_MS = 500;
@@ -33,7 +32,7 @@ function revocableRow(one) {
 const listPanel = (title, credentials, {isRevocable} = {}) => credentials.length > 0 && panel(`${title} (${credentials.length.toLocaleString("en")})`,
   isRevocable ? longTable(["Credential", "Expires", ""], credentials, revocableRow) : longTable(["Credential", "Expires"], credentials, row));
 
-const relatedRow = one => [one.logins.map(({name, label = name, mount}) => `${label} at ${one.entity_namespace}${mount}`).join(", "), one.entity_name || "a deleted entity",
+const relatedRow = one => [one.logins.map(({name, label = name, mount}) => `${label} at ${one.entity_namespace}${mount}`).join(", "), one.person_name || "a deleted entity",
   h("div", {className: "actions"}, action("Their credentials", holdingsHref(one)))];
 
 function relatedPanel({related}) {
@@ -106,7 +105,7 @@ async function follow(id, known, place) {
 export async function credentialsPage(id) {
   const path = `identity/entity/id/${id}`;
   let [listing, {value: entity}] = await Promise.all([load(id), attempt(dataAt(path))]);
-  const name = entity ? nameOf(entity) : listing.name || "a deleted entity";
+  const name = listing.name || "a deleted entity";
   const place = h("div", null, listingView(listing), listing.credentials.length === 0 && empty("This entity has no service token and no lease."));
   const warning = await ownLockoutWarning(id);
   const revoking = (text, created) => {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Shows somebody's policies and where each comes from. If that cannot be known, the page says so. A source of policies is
-// {through, policies, gap}, where `gap` explains why the source may grant more policies than are listed.
+// {through, policies, gap}, where `gap` explains why the source may grant more policies than are listed. `isMissing` is set if its
+// user or role does not exist.
 import {attempt, dataAt} from "../../base/api.js";
 import {h, link} from "../../base/dom.js";
 import {empty, notice, panel, table} from "../../base/parts.js";
@@ -11,7 +12,7 @@ async function sourceAt(path, through, gap) {
   const {value: record, refused} = await attempt(dataAt(path));
   if (refused) return {through, policies: [], gap: `You may not read ${path}.`};
   const policies = record ? [...record.token_policies ?? record.policies ?? [], ...(record.token_no_default_policy ? [] : ["default"])] : [];
-  return {through, policies, gap};
+  return {through, policies, gap, isMissing: !record};
 }
 
 /** Returns the source for the policies that a login itself grants. alias: {name, path, mount_type, metadata} */

@@ -5,22 +5,30 @@ import {createForm} from "../../base/form.js";
 import {icon} from "../../base/icons.js";
 import {password, policyChoices, select, text, timeSpan} from "../../base/inputs.js";
 import {filtered, longList} from "../../base/list.js";
-import {action, empty, head, incomplete, problem} from "../../base/parts.js";
+import {action, badge, empty, head, incomplete, problem} from "../../base/parts.js";
 import {aliasName, allEntities, methodsOf, mountsOf, nameOf, namesAt} from "./methods.js";
 
-/** Returns {all: [{name, how, href}], refused}, sorted by name. */
+/** Returns a badge for somebody who cannot log in. An alias can outlive its user. users: {complete, paths}, the listed mounts and their users. */
+function stateOf({disabled, aliases}, users) {
+  if (disabled) return badge("locked out", "warn");
+  const isGone = ({mount_path: at, mount_type: type, name}) => !at || (type === "userpass" && users.complete.has(at) && !users.paths.has(`${at}${name.toLowerCase()}`));
+  return aliases.every(isGone) && badge("has no login");
+}
+
+/** Returns {all: [{name, how, href, state}], refused}, sorted by name. */
 async function everybody() {
   const [{entities, refused}, users] = await Promise.all([allEntities(), namesAt(["userpass", "ldap"], () => "users")]);
   const known = new Set(entities.flatMap(({aliases}) => aliases.flatMap(one => [one.name, aliasName(one)].map(name => `${one.mount_path}${name}`))));
+  const existing = {complete: new Set(users.complete.map(path => `auth/${path}`)), paths: new Set(users.found.map(({path, name}) => `auth/${path}${name}`))};
   const all = [
-    ...entities.map(entity => ({name: nameOf(entity), how: methodsOf(entity), href: link("people", `entity/${entity.id}`)})),
+    ...entities.map(entity => ({name: nameOf(entity), how: methodsOf(entity), href: link("people", `entity/${entity.id}`), state: () => stateOf(entity, existing)})),
     ...users.found.filter(({path, name}) => !known.has(`auth/${path}${name}`))
       .map(({path, name}) => ({name, how: refused ? path : `${path} – has not logged in yet`, href: link("people", `user/${path}${name}`)})),
   ];
   return {all: all.sort((a, b) => a.name.localeCompare(b.name)), refused: refused ?? users.refused};
 }
 
-const row = ({name, how, href}) => h("a", {href}, icon("people"), h("span", null, name), " ", h("small", null, how));
+const row = ({name, how, href, state}) => h("a", {href}, icon("people"), h("span", null, name), " ", state?.(), " ", h("small", null, how));
 
 export async function listPage() {
   const [{all, refused}, mounts] = await Promise.all([everybody(), mountsOf(["userpass"])]);

@@ -10,7 +10,7 @@ import {ifAllowed} from "../../base/rights.js";
 import {authenticatorsPanel} from "./authenticators.js";
 import {grantsPanel, loginSource} from "./grants.js";
 import {lockoutNotices, ownLockoutWarning} from "./lockouts.js";
-import {aliasName, allEntities, mountsOf, nameOf} from "./methods.js";
+import {aliasName, allEntities, entityWithId, mountsOf, nameOf} from "./methods.js";
 
 const TRAIL = [["People", link("people")]];
 
@@ -66,9 +66,17 @@ const locking = (path, entity, warning) => button(entity.disabled ? "Let in agai
   kind: entity.disabled ? "main" : "danger", needs: `update ${path}`,
   asks: !entity.disabled && [`Lock out ${nameOf(entity)}?`, {about: `${warning}None of their logins and tokens works until you let them in again. ${KEYS_STAY}`, verb: "Lock out"}]});
 
+/** An alias can outlive its user, and would then offer actions that cannot work. sources: of the aliases, in their order. */
+function loginsPanel(aliases, sources) {
+  const working = aliases.filter((one, n) => !(one.mount_type === "userpass" && sources[n].isMissing));
+  const row = one => [aliasName(one), h("a", {href: link("paths", one.mount_path)}, one.path), userActions(one, again)];
+  return panel("Ways to log in", working.length > 0 ? table(["Name", "Method", ""], working.map(row)) : h("p", null, "They have no login."),
+    aliases.filter(one => !working.includes(one)).map(({name, path}) => h("p", {className: "quiet-text"}, `There is no user ${name} at ${path}. A new user of that name would be this person.`)));
+}
+
 /** The page of an entity: somebody who has logged in by any method. */
 export async function entityPage(id) {
-  const path = `identity/entity/id/${id}`, entity = await dataAt(path);
+  const path = `identity/entity/id/${id}`, entity = await entityWithId(id);
   if (!entity) throw new Error("There is no such person. They may have been deleted.");
   const aliases = (entity.aliases ?? []).filter(one => one.mount_path).map(one => ({...one, path: one.mount_path.replace(/^auth\//, "")}));
   const [groups, logins] = await Promise.all([each(entity.group_ids ?? [], groupSource), each(aliases, loginSource)]);
@@ -78,9 +86,9 @@ export async function entityPage(id) {
     entity.disabled && notice("warn", h("p", null, "Locked out: no login and no token of theirs works. ", KEYS_STAY)),
     await lockoutNotices(aliases),
     grantsPanel([...logins, {through: "assigned directly", policies: entity.policies ?? []}, ...groups]),
-    await policiesPanel("Change the directly assigned policies", "policies", {what: `the policies of ${nameOf(entity)}`, path, record: entity}),
+    await policiesPanel("Change the directly assigned policies", "policies", {what: `the policies of ${nameOf(entity)}`, path, record: entity, load: () => entityWithId(id)}),
     groups.length > 0 && panel("Groups", groups.map(group => [h("a", {href: group.href}, group.through), " ", isInherited(group) && badge("through another group"), h("br")])),
-    panel("Ways to log in", table(["Name", "Method", ""], aliases.map(one => [aliasName(one), h("a", {href: link("paths", one.mount_path)}, one.path), userActions(one, again)]))),
+    loginsPanel(aliases, logins),
     await authenticatorsPanel(id),
   ];
 }

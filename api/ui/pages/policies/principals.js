@@ -11,8 +11,8 @@ const CONDITIONS = {identity: "depends on who logs in", restrictions: "restricte
 /** "2 entities, 1 group" */
 export const summary = ({counts}) => Object.entries(PLURALS).filter(([type]) => counts[type] > 0).map(([type, many]) => counted(counts[type], type, many)).join(", ") || "nobody";
 
-/** Prefers the login names if the entity has only the meaningless name that a login generates. */
-export const nameOf = ({name, logins}) => (logins?.length && name.startsWith("entity_") ? logins.join(", ") : name);
+/** A token is named by its holder, if it has one. A user's path is its name. */
+export const nameOf = ({type, name, person_name: person}) => (type !== "role" && person) || name;
 
 export const notCovered = ({unknown}) => h("details", null, h("summary", null, "What this does not cover"), h("ul", null, unknown.map(text => h("li", null, text))));
 
@@ -21,7 +21,8 @@ function row(principal) {
   const isHere = home === undefined || home.slice(0, -1) === namespace();
   const linked = (text, href) => (isHere ? h("a", {href}, text) : text);
   const name = ["entity", "group"].includes(type) ? linked(nameOf(principal), link("people", `${type}/${id}`)) : nameOf(principal);
-  return [[name, !isHere && [" ", badge(`in ${home || "the root namespace"}`)]], badge(type), type === "token" && h("code", null, id),
+  const detail = type === "token" ? principal.person_name && principal.name : type === "role" && principal.person_name;
+  return [[name, detail && [" ", h("small", null, detail)], !isHere && [" ", badge(`in ${home || "the root namespace"}`)]], badge(type), type === "token" && h("code", null, id),
     policies.map((policy, n) => [n > 0 && ", ", linked(policy, link("policies", policy))]), rule && [h("code", null, rule), condition && [" ", badge(CONDITIONS[condition], "warn")],
       second && [" ", badge(`by ${second.operation} on ${second.path}`, "wraps")],
       approval && [" ", badge(`after approval by ${approval}`, "warn wraps")]]];

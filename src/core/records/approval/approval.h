@@ -36,7 +36,7 @@ struct approval {
     /* From approval_evaluate() or approval_count(): */
     enum approval_state state;
     json_t *factors;   /* config/control_group.h, each with "approved_by": the names of those who count for it */
-    json_t *approvers; /* {"entity_id", "entity_name", "time"} of all who count for some factor */
+    json_t *approvers; /* {"entity_id", "entity_name", "person_name", "time"} of all who count for some factor */
 };
 
 /* ---- approval_store.c ---- */

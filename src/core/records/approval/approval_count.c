@@ -8,6 +8,7 @@
 #include "core/records/approval/approval.h"
 #include "core/records/identity/holder.h"
 #include "core/records/identity/origin.h"
+#include "core/records/identity/person.h"
 #include "core/records/identity/registry.h"
 #include "core/records/namespace/namespace_former.h"
 #include "core/records/policy/policy.h"
@@ -103,6 +104,7 @@ static bool has_approver(const struct approval *approval, const char *entity_id)
 
 static int add_approver(struct request *req, struct approval *approval, const struct person *person, int64_t time_s)
 {
+    const char *name = person_name(req, person->id);
     bool counts, counts_at_all = false;
     json_t *factor;
     size_t i;
@@ -111,12 +113,13 @@ static int add_approver(struct request *req, struct approval *approval, const st
         if (rc != OK)
             return rc;
         if (counts)
-            json_array_append_new(json_list_at(factor, "approved_by"), json_string(person->name));
+            json_array_append_new(json_list_at(factor, "approved_by"), json_string(name != NULL ? name : person->name));
         counts_at_all |= counts;
     }
     if (counts_at_all)
-        json_array_append_new(approval->approvers, json_pack("{s:s, s:s, s:o}", "entity_id", person->id, "entity_name",
-                                                             person->name, "time", text_time(time_s * 1000000000)));
+        json_array_append_new(approval->approvers,
+                              json_pack("{s:s, s:s, s:s*, s:o}", "entity_id", person->id, "entity_name", person->name,
+                                        "person_name", name, "time", text_time(time_s * 1000000000)));
     return OK;
 }
 

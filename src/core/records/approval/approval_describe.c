@@ -8,6 +8,7 @@
 #include "core/engine/event.h"
 #include "core/records/approval/approval.h"
 #include "core/records/identity/holder.h"
+#include "core/records/identity/person.h"
 
 #define NS_PER_S INT64_C(1000000000)
 
@@ -32,16 +33,18 @@ static json_t *describe_denial(struct request *req, const json_t *denial)
 {
     if (denial == NULL)
         return NULL;
-    return json_pack("{s:s, s:s, s:s, s:o}", "entity_id", json_str(denial, "entity", ""), "entity_name",
-                     approval_entity_name(req, denial), "reason", json_str(denial, "reason", ""), "time",
+    const char *id = json_str(denial, "entity", "");
+    return json_pack("{s:s, s:s, s:s*, s:s, s:o}", "entity_id", id, "entity_name", approval_entity_name(req, denial),
+                     "person_name", person_name(req, id), "reason", json_str(denial, "reason", ""), "time",
                      text_time(json_int(denial, "time", 0) * NS_PER_S));
 }
 
 static json_t *describe_requester(struct request *req, const json_t *record)
 {
     const json_t *requester = json_map_at(record, "requester");
-    return json_pack("{s:s, s:s, s:s, s:s}", "entity_id", json_str(requester, "entity", ""), "entity_name",
-                     approval_entity_name(req, requester), "display_name", json_str(requester, "display_name", ""),
+    const char *id = json_str(requester, "entity", "");
+    return json_pack("{s:s, s:s, s:s*, s:s, s:s}", "entity_id", id, "entity_name", approval_entity_name(req, requester),
+                     "person_name", person_name(req, id), "display_name", json_str(requester, "display_name", ""),
                      "remote_address", json_str(record, "remote_address", ""));
 }
 

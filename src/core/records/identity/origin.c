@@ -7,6 +7,7 @@
 #include "base/str.h"
 #include "core/engine/credential_store.h"
 #include "core/records/identity/holder.h"
+#include "core/records/identity/person.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/namespace/namespace_former.h"
 #include "core/records/types/token.h"
@@ -312,6 +313,7 @@ static void describe_entity(struct request *req, const char *id, json_t *shown)
         entity = NULL;
     json_object_update_new(shown, json_pack("{s:s, s:s, s:s}", "entity_id", json_str(entity, "id", id), "entity_name",
                                             json_str(entity, "name", ""), "entity_namespace", namespace->path));
+    person_add_name(req, id, shown);
 }
 
 json_t *origin_describe(struct request *req, const json_t *origin)

@@ -7,6 +7,7 @@
 #include "core/engine/policy_source.h"
 #include "core/engine/token_params.h"
 #include "core/records/identity/holder.h"
+#include "core/records/identity/person.h"
 #include "core/records/identity/registry.h"
 #include "core/records/mount/mount.h"
 #include "core/records/namespace/namespace_former.h"
@@ -159,7 +160,7 @@ static int visit_entity(struct request *page, const struct walk *walk, const cha
 
 /* ---- Roles ---- */
 
-static json_t *role_policies(struct request *page, const char *member, const json_t *role, const json_t *base)
+json_t *principal_role_policies(struct request *page, const char *member, const json_t *role, const json_t *base)
 {
     json_t *names = owned_by_request(page, json_array());
     char *commas = arena_strdup(&page->arena, json_str(role, member, ""));
@@ -174,7 +175,7 @@ static json_t *role_policies(struct request *page, const char *member, const jso
 
 json_t *principal_source_policies(struct request *req, const struct policy_source *source, const json_t *record)
 {
-    return role_policies(req, source->member != NULL ? source->member : "token_policies", record, NULL);
+    return principal_role_policies(req, source->member != NULL ? source->member : "token_policies", record, NULL);
 }
 
 /* Sets *entity_id only if the role belongs to a single, existing entity. */
@@ -207,7 +208,8 @@ static int visit_role(struct request *page, const struct walk *walk, const char 
         rc = mount_get_settings(page, source->base, "{}", &base);
     if (rc != OK)
         return rc == ERR_NOTFOUND ? OK : rc;
-    token.policies = role_policies(page, source->member != NULL ? source->member : "token_policies", role, base);
+    token.policies =
+        principal_role_policies(page, source->member != NULL ? source->member : "token_policies", role, base);
     const char *path = arena_join(&page->arena, walk->mount->path, source->route, name, NULL);
     return visit_one(page, walk, (struct principal){PRINCIPAL_ROLE, path, NULL, token});
 }
@@ -267,7 +269,7 @@ static int add_login_policies(struct request *page, const json_t *alias, json_t 
     json_t *role;
     int rc = *name != '\0' ? txn_get(page->txn, path, &role) : ERR_NOTFOUND;
     if (rc == OK)
-        json_array_append(lists, role_policies(page, "token_policies", owned_by_request(page, role), NULL));
+        json_array_append(lists, principal_role_policies(page, "token_policies", owned_by_request(page, role), NULL));
     return rc == ERR_NOTFOUND ? OK : rc;
 }
 
@@ -319,11 +321,6 @@ int principal_check_alive(struct request *page, const struct principal *principa
 
 /* ---- Describing ---- */
 
-bool principal_alias_is_public(const struct mount *mount)
-{
-    return sources_of(mount) != NULL && sources_of(mount)->alias_member == NULL;
-}
-
 /* Returns a name such as "userpass/ann", or NULL if the alias or its mount is gone. */
 static json_t *login_name(struct request *page, const char *alias_id)
 {
@@ -333,7 +330,7 @@ static json_t *login_name(struct request *page, const char *alias_id)
     const struct mount *mount = mount_table_by_accessor(page->mounts, json_str(alias, "accessor", ""));
     if (mount == NULL)
         return NULL;
-    bool is_public = principal_alias_is_public(mount);
+    bool is_public = alias_is_public(mount);
     const char *role = json_str(json_map_at(alias, "metadata"), "role_name", "");
     return json_sprintf("%s%s", mount_listed_path(mount), is_public ? json_str(alias, "name", "") : role);
 }
@@ -357,5 +354,6 @@ json_t *principal_describe(struct request *page, const struct principal *princip
         json_object_set_new(data, "logins", logins_of(page, principal->id));
     else if (principal->token.entity_id[0] != '\0' && namespace_owns_name(page, principal->token.entity_id))
         json_object_set_new(data, "entity_id", json_string(principal->token.entity_id));
+    person_add_name(page, principal->kind == PRINCIPAL_ENTITY ? principal->id : json_str(data, "entity_id", ""), data);
     return data;
 }

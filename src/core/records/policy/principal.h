@@ -40,11 +40,11 @@ int principals_visit(struct request *req, const struct namespace *namespace, pri
 int principal_check_alive(struct request *page, const struct principal *principal) MUST_CHECK;
 /* For each of an entity's aliases that records the role of its last login, returns a list of that role's policies. */
 int principal_login_policies(struct request *page, const struct principal *entity, json_t **ret_lists) MUST_CHECK;
+/* The policies of a login through a role, whose `member` has them. role and base may be NULL. Owned by the request. */
+json_t *principal_role_policies(struct request *page, const char *member, const json_t *role, const json_t *base);
 /* The policies that one record of a source gives, without those of its base. Owned by the request. */
 json_t *principal_source_policies(struct request *req, const struct policy_source *source, const json_t *record);
-/* Whether an auth mount's aliases may be shown. An AppRole alias is a credential, and a plugin's alias may be one. */
-bool principal_alias_is_public(const struct mount *mount);
-/* {"type", "name", "id", "entity_id", "logins"}, each only if it applies. A new reference. */
+/* {"type", "name", "id", "entity_id", "person_name", "logins"}, each only if it applies. A new reference. */
 json_t *principal_describe(struct request *page, const struct principal *principal);
 
 #endif

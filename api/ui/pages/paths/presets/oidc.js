@@ -54,7 +54,7 @@ export const SSO_ROLE = {
     token_policies: {},
     oidc_scopes: {label: "Scopes besides openid", initial: ["email"], when: usesBrowser, description: 'Some providers, such as Okta and Dex, send groups only with the scope "groups".'},
     user_claim: {initial: "sub", required: true, description: '"sub" never changes. "email" is easier to read, but safe only if people cannot choose their address.'},
-    groups_claim: {label: "Claim with their groups", description: 'To give policies to external groups. Usually "groups".'},
+    groups_claim: {label: "Claim with their groups", initial: "groups", description: "Without it, nobody who logs in with this role joins an external group."},
     token_ttl: {initial: "1h"}, token_max_ttl: {initial: "8h"},
     allowed_redirect_uris: ({mount}) => ({initial: Object.values(redirectsOf(mount)), when: usesBrowser, description: "Add those of the other nodes, unless all have one address."}),
   },
