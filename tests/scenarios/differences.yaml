@@ -1240,3 +1240,13 @@
   at: [status, errors.0]
   request: POST pki/keys/generate/kms?missing
   in: [external_keys]
+
+- why: Coffer adds which characters the name can have.
+  at: errors.0
+  coffer: '"1 error occurred:*unsupported path: a name here can have only *"'
+  bao: '"1 error occurred:*unsupported path*"'
+
+- why: Coffer adds the name by which people know an entity.
+  at: "*.person_name"
+  request: ["* *sys/leases/lookup*", "POST *sys/control-group/*", "POST *sys/wrapping/lookup*"]
+  bao: "(nothing)"

@@ -2,6 +2,7 @@
 // The leases of credentials and logins, grouped by purpose, and the leases of one group.
 import {REVOKING} from "../base/answer.js";
 import {each, revokeAt, write} from "../base/api.js";
+import {now} from "../base/clock.js";
 import {again, h, link} from "../base/dom.js";
 import {openFirst, searchField} from "../base/list.js";
 import {announce} from "../base/messages.js";
@@ -130,7 +131,7 @@ function groupRow(group, search, checked) {
 /** Renders a lease's state or remaining time. The time is missing if the token may not look the lease up. */
 function timeOf({state, expire_time: ends, revoke_error: error, works_until: until}) {
   if (state in STATES) return [badge(...STATES[state]), (error || until) && h("small", null, " ", error || ["expires ", when(until)])];
-  return ends ? countdown((Date.parse(ends) - Date.now()) / 1000) : ends === null && "never";
+  return ends ? countdown((Date.parse(ends) - now()) / 1000) : ends === null && "never";
 }
 
 function leaseRow(lease, title) {

@@ -4,6 +4,7 @@ import {attempt, mounts} from "../base/api.js";
 import {h, link} from "../base/dom.js";
 import {textOf} from "../base/json.js";
 import {BUILT_IN, METHODS, aboutOf} from "../base/kinds.js";
+import {usableMount} from "../base/mount.js";
 import {action, card, head, panel, problem, table} from "../base/parts.js";
 import {isRecord, listAbove, methodPage, namesPanel, pathIn, pathsOf, placeOf, recordAt} from "./paths/place.js";
 import {capitalized, mainFields, titleOf} from "./paths/wording.js";
@@ -36,6 +37,7 @@ async function loginMethodPage(path, method) {
 export default async function loginsPage(path) {
   const {auth} = await mounts();
   if (path && !auth[path]) throw new Error(`There is no login method ${path}, or your policies allow nothing there.`);
+  if (auth[path]?.tainted) await usableMount(`auth/${path}`); // throws, with the reason
   if (path) return loginMethodPage(path, auth[path]);
   return [
     head("Login methods", {about: "How people and applications log in here.", actions: action("Enable a login method", link("enable", "auth"), {image: "plus", needs: "write sys/auth/*"})}),

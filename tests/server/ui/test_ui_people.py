@@ -185,6 +185,19 @@ def test_a_user_name_that_the_server_cannot_take_is_answered_with_the_characters
     admin.sees("a name here can have only A-Z, a-z, 0-9")
 
 
+# ---- Applications ----
+
+def test_a_secret_id_survives_a_second_one_and_another_page(site: Node, browser: Browser, unique: str) -> None:
+    site.root.write(f"sys/auth/{unique}", type="approle").ok()
+    site.root.write(f"auth/{unique}/role/shop", token_policies="default").ok()
+    log_in(site, browser, site.keys.root_token, f"#/people/application/{unique}/shop")
+    browser.press("New secret ID")
+    browser.press("New secret ID")
+    browser.waits()
+    visit(browser, "#/people")
+    assert browser.text().count("shown only once: a secret ID of shop") == 2
+
+
 # ---- A provider's groups ----
 
 def test_an_external_group_says_that_no_role_reads_groups_and_then_lists_its_members(site: Node, admin: Browser, logins: Logins, unique: str) -> None:

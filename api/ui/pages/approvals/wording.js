@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The words for a held request, as sys/approvals describes it.
+import {now} from "../../base/clock.js";
 import {badge, when} from "../../base/parts.js";
 
 /** "Read aws/creds/admin" */
@@ -8,8 +9,8 @@ export const titleOf = ({request_operation: operation, request_path: path}) => `
 /** A deleted entity has no name. */
 export const requesterOf = ({requester: {person_name: name, display_name: login}}) => name ?? login;
 
-/** The server's clock may be ahead, but a request was never made "in 1 second". */
-export const askedAt = ({creation_time: time}) => when(new Date(Math.min(Date.parse(time), Date.now())).toISOString());
+/** The server's clock is known only to a second, but a request was never made "in 1 second". */
+export const askedAt = ({creation_time: time}) => when(new Date(Math.min(Date.parse(time), now())).toISOString());
 
 /** A requester cancels a request by denying it. */
 export const isCancelled = ({denial, requester}) => denial?.entity_id === requester.entity_id;

@@ -5,6 +5,7 @@ import {h, link} from "../../base/dom.js";
 import {createForm, deletion, editForm} from "../../base/form.js";
 import {hiddenValues} from "../../base/hidden.js";
 import {lines, policyChoices, select, text} from "../../base/inputs.js";
+import {markSaved, replaceResult, shownOnce} from "../../base/once.js";
 import {action, button, copier, download, head, incomplete, panel} from "../../base/parts.js";
 import {may} from "../../base/rights.js";
 import {namespace} from "../../base/session.js";
@@ -86,8 +87,12 @@ function secretIdView(app, file, secretIds) {
   const shown = h("div", {role: "status"});
   const issue = async () => {
     const {secret_id} = (await write(`${app.path}/secret-id`)).data;
-    shown.replaceChildren(h("div", {className: "result"}, hiddenValues({secret_id}, {actions: button(`Download ${file}`, () => download(file, secret_id, "application/octet-stream"), {kind: "quiet"})}),
-      h("p", null, EARLIER_STAY_VALID)));
+    const save = ({target}) => {
+      download(file, secret_id, "application/octet-stream");
+      markSaved(target);
+    };
+    replaceResult(shown, shownOnce(`a secret ID of ${app.name}`,
+      h("div", {className: "result"}, hiddenValues({secret_id}, {actions: button(`Download ${file}`, save, {kind: "quiet"})}), h("p", null, EARLIER_STAY_VALID))));
     secretIds.replaceChildren(await roleSecretIds(app.path));
   };
   return [h("div", {className: "actions"}, button("New secret ID", issue, {kind: "main", needs: `update ${app.path}/secret-id`})), shown];

@@ -7,7 +7,7 @@ import {listing} from "../../base/list.js";
 export const ROLES = {approle: ["role", "role_name"], kubernetes: ["role", "name"], jwt: ["role", "name"], oidc: ["role", "name"], aws: ["role", "role"], cert: ["certs", "name"]};
 
 /** Returns [{path, type, accessor}] for the auth mounts of these types that the token may see. */
-export const mountsOf = async types => Object.entries((await mounts()).auth).filter(([, {type}]) => types.includes(type)).map(([path, {type, accessor}]) => ({path, type, accessor}));
+export const mountsOf = async types => Object.entries((await mounts()).auth).filter(([, {type, tainted}]) => types.includes(type) && !tainted).map(([path, {type, accessor}]) => ({path, type, accessor}));
 
 /** Lists directoryOf(type) in every auth mount of these types. Returns {found: [{name, path, type}], complete: [path], refused}. */
 export async function namesAt(types, directoryOf) {
