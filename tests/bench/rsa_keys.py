@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""How long requests for new RSA-2048 keys take, beside OpenBao and the previous release. Run it with `run.sh rsa-keys`.
+"""How long requests for new RSA-2048 keys take, beside OpenBao. Run it with `run.sh rsa-keys`.
 
-Both releases of Coffer run twice: with the system's OpenSSL, and with a newer one from conda-forge."""
+Each release of Coffer runs twice: with the system's OpenSSL, and with a newer one from conda-forge."""
 import argparse
 import contextlib
 import os
@@ -14,7 +14,7 @@ import uuid
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
-from bench import Bed, version
+from bench import Bed, say, version
 from burst import CONNECTIONS, cpu_seconds, wait_until_idle
 from sections import publish
 
@@ -57,12 +57,14 @@ def loaded_openssl(bed: Bed) -> str:
 
 
 def start_all(stack: contextlib.ExitStack, options: argparse.Namespace) -> dict[str, Bed]:
+    programs = {"Coffer": settings.coffer_bin()}
+    programs |= {released.VERSIONS[commit]: str(released.cached(commit, released.OPTIMIZED)) for commit in options.releases}
     beds = {}
     for libraries in None, options.openssl:
-        for name, program in ("Coffer", settings.coffer_bin()), (released.VERSIONS[released.PREVIOUS], options.previous):
+        for name, program in programs.items():
             bed = start(stack, Coffer, program, libraries)
             beds[f"{name}, {loaded_openssl(bed)}"] = bed
-    assert len(beds) == 4, f"{options.openssl} has no other OpenSSL than the system's"
+    assert len(beds) == 2 * len(programs), f"{options.openssl} has no other OpenSSL than the system's"
     return beds | {f"OpenBao {version(Bao.default_binary())}": start(stack, Bao, Bao.default_binary())}
 
 
@@ -99,10 +101,9 @@ def arguments() -> argparse.Namespace:
     parser.add_argument("--requests", type=int, default=25, help="for each figure at one a second")
     parser.add_argument("--burst", type=int, default=200, help="certificates that are requested at once")
     parser.add_argument("--openssl", type=pathlib.Path, metavar="FOLDER", help="with another libcrypto and libssl; without it, conda-forge's")
-    parser.add_argument("--previous", metavar="PROGRAM", help="the previous release; without it, that is built")
+    parser.add_argument("--releases", nargs="+", default=[], metavar="COMMIT", help="earlier releases to build and measure too; they are not published")
     options = parser.parse_args()
     options.openssl = options.openssl or conda.install("openssl") / "lib"
-    options.previous = options.previous or str(released.cached(released.PREVIOUS, released.OPTIMIZED))
     return options
 
 
@@ -114,9 +115,11 @@ def main() -> None:
         columns = [steady(beds, issue, options.requests), steady(beds, create_key, options.requests), [burst(bed, options.burst) for bed in beds]]
     caption = ("One node; RSA-2048. Clock time, and in parentheses the server's CPU time. At about one request a second, these are the median and\n"
                f"the mean of {options.requests}. The burst has {CONNECTIONS} connections. The search for primes takes a random time, so small differences are chance.")
-    publish("rsa-keys", [caption, "",
-                         f"| | a default certificate, one a second | a `transit` key, one a second | a burst of {options.burst} certificates |", "|---|--:|--:|--:|",
-                         *(f"| {' | '.join(row)} |" for row in zip(named, *columns, strict=True))])
+    rows = [f"| {' | '.join(row)} |" for row in zip(named, *columns, strict=True)]
+    current = [row for row in rows if row.startswith(("| Coffer", "| OpenBao"))]
+    head = f"| | a default certificate, one a second | a `transit` key, one a second | a burst of {options.burst} certificates |"
+    publish("rsa-keys", [caption, "", head, "|---|--:|--:|--:|", *current])
+    say("\n".join(row for row in rows if row not in current))
 
 
 if __name__ == "__main__":
