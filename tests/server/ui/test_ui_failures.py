@@ -22,9 +22,11 @@ EXISTING = [
 MISSING = [
     *(f"{kind}/gone/" for kind in (*ENGINES, "kv", "cubbyhole", "mount", "paths", "logins")), *(f"{kind}/secret/" for kind in ENGINES),
     "kv/gone/a?new=1", "totp/gone/?new=1", "paths/gone/?at=/roles/{name}&verb=post", "mount/auth/gone/", "oidc/auth/gone/", "oidc/secret/", "kv/transit/",
-    "transit/transit/gone", "totp/totp/gone", "pki/pki/00:11", "policies/gone", "approvals/gone", "paths/pki/?at=/gone", "kv/secret/gone?move=1",
-    "paths/transit/?at=/keys/{name}/config&name=gone", "people/entity/gone", "people/group/gone", "people/credentials/gone", "people/user/userpass/gone", "people/application/approle/gone",
+    "transit/transit/gone", "totp/totp/gone", "pki/pki/00:11", "approvals/gone", "paths/pki/?at=/gone", "kv/secret/gone?move=1",
+    "people/entity/gone", "people/group/gone", "people/credentials/gone", "people/user/userpass/gone", "people/application/approle/gone",
     "gone/", "totp/", "totp/gone", "kv/%"]
+# These offer to create what is missing, or to open another record.
+CREATABLE = ["policies/gone", "kv/secret/gone", "kv/secret/gone/", "paths/transit/?at=/keys/{name}/config&name=gone", "paths/pki/?at=/roles/{name}&name=gone"]
 WAYS_BACK = {"All requests"}
 RAW = re.compile(r"Failed to fetch|Unexpected|Cannot (read|destructure|convert)|is not (iterable|a function|valid JSON)|undefined|\bnull\b|\[object |URI malformed"
                  r"|no handler for route|Vault is sealed|preflight", re.IGNORECASE)
@@ -85,6 +87,11 @@ def test_every_page_is_in_the_survey() -> None:
 def test_what_does_not_exist_is_said_to_be_missing_and_offers_nothing(inside: Browser) -> None:
     found = faults(survey(inside, MISSING))
     assert not found, found
+
+
+def test_what_can_be_created_is_not_offered_for_deletion_before(inside: Browser) -> None:
+    seen = survey(inside, CREATABLE)
+    assert [page for page, one in seen.items() if {"Delete", "Edit", "Move"} & set(one["actions"]) or RAW.search(one["text"])] == []
 
 
 def test_the_last_slash_of_a_mount_may_be_left_out(inside: Browser) -> None:

@@ -4,11 +4,10 @@ import json
 
 import pytest
 
-from lib.administrator import admin_token
 from lib.browser import Browser
 from lib.bulk import write_all
 from lib.node import Node
-from lib.pages import log_in, rules, token_with, visit
+from lib.pages import log_in, rules, token_of, token_with, visit
 from lib.process import wait_for
 
 pytestmark = pytest.mark.coffer_only
@@ -67,15 +66,17 @@ def test_line_ends_of_windows_survive_an_edit(site, inside):
     assert site.root.read("secret/data/windows").ok(200).data["data"] == {"ini": "[a]\r\nb=1\r\n", "other": "xy"}
 
 
-def test_a_session_that_ends_takes_nothing_away_that_was_typed(site, tab, enters):
-    token = enters("editor", 'path "secret/*" { capabilities = ["create", "read", "update", "list"] }')
+def test_a_session_that_ends_takes_nothing_away_that_was_typed(site, tab):
+    policy = 'path "secret/*" { capabilities = ["create", "read", "update", "list"] }'
+    token = token_of(site, "editor", policy)
+    log_in(site, tab, token)
     site.root.write("secret/data/draft", data={"key": "old"}).ok()
     visit(tab, "#/kv/secret/draft?edit=1")
     tab.fill_labelled("Value", "er")
     site.root.write("auth/token/revoke", token=token).ok()
     tab.press("Save")
     tab.sees("Your session has ended")
-    tab.fill(method="Tokens", token=admin_token(site))
+    tab.fill(method="Tokens", token=token_of(site, "editor", policy))
     tab.press("Log in")
     tab.press("Save")
     tab.sees("Version 2")
