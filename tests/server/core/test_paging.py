@@ -94,6 +94,16 @@ def test_the_pages_of_accessors_merge_both_kinds_of_token(server: Node) -> None:
     assert_pages_are_slices(read, names, ["~", f"~{names[0]}", "0", "Z", "/", *(name[:3] for name in made)])
 
 
+def test_the_pages_of_namespaces_are_slices_of_the_sorted_list(server: Node) -> None:
+    """They are stored without the slash with which they are sorted."""
+    admin = tenant(server.root, "parent")
+    stored = ["a", "a-b", "a-b-c", "a-b.d", "a.", "a.b", "a0", "ab", "b", *(f"a-{number}" for number in range(9))]
+    for name in stored:
+        admin.write(f"sys/namespaces/{name}").ok(200)
+    names = sorted(f"{name}/" for name in stored)
+    assert_pages_are_slices(functools.partial(page, admin, "LIST", "sys/namespaces"), names, [*ODD_STARTS, *stored, "a-", "a-b-", "a-" * 3000])
+
+
 @pytest.mark.heavy
 @pytest.mark.parametrize("method, path, fill", [("LIST", "auth/token/accessors", "auth/token/create"), ("SCAN", "kv/", "kv/a/{}/b")])
 def test_only_the_first_page_scans_a_large_folder(nodes: Any, method: str, path: str, fill: str) -> None:

@@ -7,6 +7,7 @@
 #include "core/engine/request.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/namespace/realm.h"
+#include "storage/barrier/barrier.h"
 #include "storage/txn/names.h"
 #include "storage/txn/txn.h"
 
@@ -61,8 +62,57 @@ static int add_children(struct request *req, const char *id, const char *below, 
     return rc;
 }
 
+/*
+ * A child is stored as "a" and listed as "a/", so "a-b" comes after it in storage, and before it in a list. This adds
+ * the children that only storage sorts before the page's start: their names are prefixes of it.
+ */
+static int add_prefixes(struct request *req, struct names *page)
+{
+    const char *after = names_after(page);
+    size_t end = strcspn(after, "/");
+    int rc = OK;
+    for (size_t len = 1; len <= end && len <= BARRIER_NAME_MAX && rc == OK; len++) {
+        if ((unsigned char)after[len] >= '/')
+            continue;
+        const char *name = arena_strndup(&req->arena, after, len);
+        rc = txn_has(req->txn, namespace_child_path(req, req->namespace->id, name));
+        if (rc == OK)
+            names_add(page, arena_join(&req->arena, name, "/", NULL));
+        if (rc == ERR_NOTFOUND || rc == ERR_INVALID)
+            rc = OK;
+    }
+    return rc;
+}
+
+/* Whether the page is full, and no child that is stored after `last` can belong in it. */
+static bool is_complete(struct names *page, const char *last)
+{
+    names_sort(page);
+    return names_count(page) == names_limit(page) && strcmp(last, names_at(page, names_count(page) - 1)) > 0;
+}
+
+static int add_page(struct request *req, struct names *page)
+{
+    const char *after = names_after(page);
+    size_t limit = names_limit(page) + 1;
+    int rc = add_prefixes(req, page);
+    while (rc == OK && after != NULL) {
+        struct names *stored = names_new(after, limit);
+        rc = txn_names(req->txn, namespace_child_path(req, req->namespace->id, ""), stored);
+        names_sort(stored);
+        for (size_t i = 0; i < names_count(stored); i++)
+            names_add(page, arena_join(&req->arena, names_at(stored, i), "/", NULL));
+        const char *last = names_count(stored) == limit ? names_at(stored, limit - 1) : NULL;
+        after = last != NULL && !is_complete(page, last) ? arena_strdup(&req->arena, last) : NULL;
+        names_free(stored);
+    }
+    return rc;
+}
+
 int namespace_names(struct request *req, bool is_deep, struct names *names)
 {
+    if (!is_deep && names_limit(names) > 0)
+        return add_page(req, names);
     return add_children(req, req->namespace->id, "", is_deep, names);
 }
 
