@@ -129,8 +129,12 @@ async function leaveAndRevoke() {
   restart();
 }
 
-async function logOut() {
+async function confirmLossOfUnsaved() {
   if (unsavedOnce().length > 0) await sure("Log out, and lose what was shown only once?", {about: `You have not said that you saved ${unsavedOnce().join(", or ")}.`, verb: "Log out"});
+}
+
+async function logOut() {
+  await confirmLossOfUnsaved();
   if (hasDrafts()) await sure("Log out, and discard your unsaved changes?", {verb: "Log out"});
   if (wrappingTokens.count() > 0)
     await sure(`Log out, and give up ${counted(wrappingTokens.count(), "request")} for approval?`, {about: "Only this session can collect the answer, unless you have copied the wrapping token.", verb: "Log out"});
@@ -142,7 +146,7 @@ function copiedToken() {
   return session.token;
 }
 
-const revocation = () => button("Revoke token", () => write("auth/token/revoke-self").then(leave), {kind: "danger", image: "warning", needs: "update auth/token/revoke-self",
+const revocation = () => button("Revoke token", () => confirmLossOfUnsaved().then(() => write("auth/token/revoke-self")).then(leave), {kind: "danger", image: "warning", needs: "update auth/token/revoke-self",
   asks: [`Revoke the token of ${myName()}?`, {verb: "Revoke", typed: me.policies.includes("root") ? "root" : undefined,
     about: "It stops working everywhere, and so do all tokens and credentials that were created with it, except those of roles with outlives_token. This cannot be undone."}]});
 

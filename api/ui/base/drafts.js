@@ -32,7 +32,7 @@ export function keepDrafts(page, address) {
   const changed = changedIn(page);
   for (const element of changed) kept.set(`${address} ${element.dataset.draft}`, element);
   if (changed.length > 0 && address !== location.hash)
-    announce("warn", "Your unsaved changes are kept in this tab: ", h("a", {href: address}, page.querySelector("h1").textContent));
+    announce("warn", "Your unsaved changes are kept in this tab: ", h("a", {href: address}, page.querySelector("h1:not(.tray *)").textContent));
 }
 
 function restoredNotice(element) {
@@ -52,7 +52,7 @@ export function changePerson(person) {
     clearMessages();
   }
   owner = person ?? owner;
-  tray.hidden = owner !== person;
+  tray.classList.toggle("locked", owner !== person);
 }
 
 /** Puts saved drafts back into the page. A page that the token may not see has no form, and so shows no draft. */

@@ -5,7 +5,7 @@
 import {h} from "./dom.js";
 import {session} from "./session.js";
 
-/** Stands above every page. It is hidden while its owner is not logged in. */
+/** Stands above every page. With the class "locked", it hides what was obtained with a login. */
 export const tray = h("div", {className: "tray"});
 
 const unsaved = new Map(); // element → what it is, in words
@@ -32,7 +32,7 @@ export function markSaved(node) {
 
 /** Guards content that has its own way to call markSaved(). what: its name in a sentence, "the private key of shop.example.com". */
 export function guarded(what, ...content) {
-  const element = h("div", {"data-once": ""}, content);
+  const element = h("div", {"data-once": session.token ? "personal" : "anonymous"}, content);
   unsaved.set(element, what);
   removals.observe(document.body, {childList: true, subtree: true});
   setTimeout(rescue); // the user may have left the page before the server answered
@@ -49,8 +49,9 @@ export const replaceResult = (place, ...content) => place.replaceChildren(...h("
 /** Returns the names of all that is not saved yet. */
 export const unsavedOnce = () => [...unsaved.values()];
 
+/** Discards what was obtained with a login. */
 export function forgetOnce() {
-  for (const element of unsaved.keys()) {
+  for (const element of [...unsaved.keys()].filter(one => one.dataset.once === "personal")) {
     markSaved(element);
     element.remove();
   }

@@ -54,6 +54,18 @@ def test_a_wrapping_token_in_the_login_form_stays_unused_until_it_is_opened(site
     assert asks_before_reload(browser)
 
 
+def test_a_wrapping_token_of_another_namespace_stays_unused_too(site: Node, browser: Browser) -> None:
+    for name in ("sender", "reader"):
+        site.root.write(f"sys/namespaces/{name}").ok()
+    token = site.root.within("sender").request("POST", "sys/wrapping/wrap", {"a": "b"}, headers={"X-Vault-Wrap-TTL": "1h"}).ok(200).json["wrap_info"]["token"]
+    for query in ("", "?namespace=reader", "?namespace=sender"):
+        browser.open(f"{site.address}/ui/{query}")
+        browser.fill(method="Tokens", token=token)
+        browser.press("Log in")
+        browser.sees("This token is no login")
+    site.client().within("sender").write("sys/wrapping/lookup", token=token).ok(200)
+
+
 def test_an_unwrapped_secret_with_the_keys_data_and_metadata_is_shown_whole(site: Node, browser: Browser) -> None:
     site.root.write("sys/mounts/flat", type="kv").ok()
     site.root.write("flat/odd", data="first", metadata="second").ok()
@@ -168,6 +180,20 @@ def test_a_draft_and_a_key_are_not_shown_to_the_next_person(site: Node, browser:
     browser.sees("Path in secret/")
     assert browser.driver.find_element("name", "path").get_attribute("value") == ""
     assert "client_token" not in content(browser) and not asks_before_reload(browser)
+
+
+def test_a_secret_that_was_opened_between_two_sessions_outlasts_the_next_login(site: Node, browser: Browser) -> None:
+    token = token_of(site, "ann", ALL)
+    log_in(site, browser, token)
+    site.root.write("auth/token/revoke", token=token).ok()
+    visit(browser, "#/secrets/")
+    browser.press("Open a secret that somebody handed to you")
+    browser.sees("This works only once")
+    browser.fill(token=wrapped(site, "secret/data/app/db"))
+    browser.press("Open")
+    browser.sees("Your secret")
+    log_in(site, browser, token_of(site, "bob", ALL))
+    assert "shown only once: the secret that you opened" in browser.text()
 
 
 def test_a_result_goes_when_its_input_changes(site: Node, inside: Browser) -> None:
