@@ -65,6 +65,7 @@ const struct engine cert_engine = {
     .renew = cert_renew,
     .login_role = cert_login_role,
     .expiring = &cert_expiring,
+    .forget = cert_crl_forget_filters,
     .import = &cert_importer,
     .unsupported = unsupported,
 };

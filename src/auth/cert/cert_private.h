@@ -98,6 +98,15 @@ void cert_crl_fill(struct request *req, STACK_OF(X509_CRL) * lists, json_t *reco
 /* Whether the mount's lists revoke one of these certificates. */
 int cert_crl_check(struct request *req, STACK_OF(X509) * chain, bool *ret_is_revoked) MUST_CHECK;
 int cert_crl_check_ids(struct request *req, const struct cert_id *ids, size_t n, bool *ret_is_revoked) MUST_CHECK;
+/* Appends a list's record, as text. */
+int cert_crl_load_text(struct request *req, const char *path, struct buf *ret_text) MUST_CHECK;
+
+/* ---- crl_filter.c ---- */
+
+/* False only if the record has no member with one of these names, at any depth. */
+int cert_crl_may_have(struct request *req, const char *path, const char *const names[], size_t n,
+                      bool *ret_may) MUST_CHECK;
+void cert_crl_forget_filters(void);
 
 /* ---- crl_url.c ---- */
 

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "auth/cert/cert_private.h"
+#include "base/failpoint.h"
 #include "core/engine/mount_keys.h"
 #include "crypto/key_der.h"
 #include "crypto/pem.h"
@@ -109,7 +110,7 @@ STACK_OF(X509) * client_chain(const struct client *client, STACK_OF(X509) * trus
         abort();
     if (X509_check_ca(sk_X509_value(trusted, 0)) != 1) {
         chain = chain_of_one(client, sk_X509_value(trusted, 0), now);
-    } else {
+    } else if (!failpoint("cert.verify_chain")) {
         for (int i = 0; i < sk_X509_num(trusted); i++)
             (void)X509_STORE_add_cert(store, sk_X509_value(trusted, i));
         if (X509_STORE_CTX_init(check, store, client->own, client->others) == 1 &&

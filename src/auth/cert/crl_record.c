@@ -2,8 +2,8 @@
 /*
  * crl_record.c — what a stored CRL says about a certificate (RFC 5280, 6.3.3).
  *
- * A list may have a hundred thousand entries, so a login searches its record as text instead of parsing it. Besides
- * "serials", a record has "scope", whose members are:
+ * A list may have a hundred thousand entries, so a login searches its record as text instead of parsing it, and
+ * only if crl_filter.c cannot rule the certificate out. Besides "serials", a record has "scope", whose members are:
  *
  *   issuer:<issuer>            all of "serials" are this issuer's
  *   revoked:<issuer>:<serial>  for each serial number instead, if the record has lists of several issuers
@@ -20,6 +20,7 @@
 #include <time.h>
 
 #include "auth/cert/cert_private.h"
+#include "base/failpoint.h"
 
 #define NONE (-1)
 
@@ -199,6 +200,37 @@ static void search_record(struct request *req, struct buf *record, const struct 
                             find_member(req, record, scope_key(req, "revoked", id)) != NULL);
 }
 
+int cert_crl_load_text(struct request *req, const char *path, struct buf *ret_text)
+{
+    return failpoint("cert.load_crl") ? ERR_UNAVAILABLE : mount_get_text(req, path, ret_text);
+}
+
+/* search_record() changes nothing unless the record has one of these members: two for each certificate. */
+static const char **telling_names(struct request *req, const struct cert_id *ids, size_t n)
+{
+    const char **names = arena_alloc(&req->arena, 2 * n * sizeof *names);
+    for (size_t i = 0; i < n; i++) {
+        names[2 * i] = ids[i].serial;
+        names[2 * i + 1] = scope_key(req, "release", &ids[i]);
+    }
+    return names;
+}
+
+static int search_list(struct request *req, const char *path, const struct cert_id *ids, size_t n,
+                       struct status *statuses)
+{
+    struct buf record = BUF_INIT;
+    bool may_tell;
+    int rc = cert_crl_may_have(req, path, telling_names(req, ids, n), 2 * n, &may_tell);
+    if (rc != OK || !may_tell)
+        return rc;
+    rc = cert_crl_load_text(req, path, &record);
+    for (size_t i = 0; rc == OK && i < n; i++)
+        search_record(req, &record, &ids[i], &statuses[i]);
+    buf_close(&record);
+    return rc;
+}
+
 int cert_crl_check_ids(struct request *req, const struct cert_id *ids, size_t n, bool *ret_is_revoked)
 {
     struct status *statuses = arena_alloc(&req->arena, n * sizeof *statuses);
@@ -206,13 +238,8 @@ int cert_crl_check_ids(struct request *req, const struct cert_id *ids, size_t n,
     int rc = mount_list(req, "crls/", &names);
     for (size_t i = 0; i < n; i++)
         statuses[i] = (struct status){.held_by = NONE, .released_by = NONE};
-    for (size_t at = 0; rc == OK && at < json_array_size(names); at++) {
-        struct buf record = BUF_INIT;
-        rc = mount_get_text(req, cert_crl_path(req, json_string_value(json_array_get(names, at))), &record);
-        for (size_t i = 0; rc == OK && i < n; i++)
-            search_record(req, &record, &ids[i], &statuses[i]);
-        buf_close(&record);
-    }
+    for (size_t at = 0; rc == OK && at < json_array_size(names); at++)
+        rc = search_list(req, cert_crl_path(req, json_string_value(json_array_get(names, at))), ids, n, statuses);
     json_decref(names);
     *ret_is_revoked = false;
     for (const struct status *status = statuses; status < statuses + n; status++)

@@ -56,7 +56,8 @@ static int find_entry(struct request *req, struct client *client, const char **r
         return rc;
     json_array_foreach(names, i, name) {
         rc = cert_entry_load(req, json_string_value(name), &entry);
-        if (rc == ERR_NOTFOUND)
+        /* Once some entry trusts the client, the chain of one that refuses its names cannot change the result. */
+        if (rc == ERR_NOTFOUND || (rc == OK && best > FIT_STRANGER && !entry_allows(req, entry, client->own)))
             continue;
         if (rc == OK)
             rc = fit_entry(req, client, entry, &fit);
@@ -187,9 +188,11 @@ int cert_login(struct request *req)
 /* Not whether he was revoked, for which others may have to be asked. */
 static bool entry_admits(struct request *req, const struct client *client, const json_t *entry)
 {
+    if (!entry_allows(req, entry, client->own))
+        return false;
     STACK_OF(X509) *trusted = certificates_of(req, json_str(entry, "certificate", ""));
     STACK_OF(X509) *chain = trusted != NULL ? client_chain(client, trusted) : NULL;
-    bool admits = chain != NULL && entry_allows(req, entry, client->own);
+    bool admits = chain != NULL;
     sk_X509_pop_free(chain, X509_free);
     sk_X509_pop_free(trusted, X509_free);
     return admits;

@@ -62,17 +62,21 @@ static bool fits_any(const json_t *patterns, const json_t *names)
         if (glob_list_fits(patterns, json_string_value(name)))
             return true;
     }
-    return json_array_size(patterns) == 0;
+    return false;
 }
 
 static bool allows_names(struct request *req, const json_t *entry, X509 *certificate)
 {
     for (size_t i = 0, next; i < N_KINDS; i = next) {
+        const json_t *patterns = json_list_at(entry, kinds[i].patterns);
+        next = i + 1;
+        if (json_array_size(patterns) == 0)
+            continue;
         json_t *names = json_array();
         request_own(req, names);
         for (next = i; next < N_KINDS && strcmp(kinds[next].patterns, kinds[i].patterns) == 0; next++)
             kinds[next].add(req, certificate, kinds[next].what, names);
-        if (!fits_any(json_list_at(entry, kinds[i].patterns), names))
+        if (!fits_any(patterns, names))
             return false;
     }
     return true;

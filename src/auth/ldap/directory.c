@@ -2,16 +2,20 @@
 #include "auth/ldap/directory.h"
 
 #include <ldap.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/time.h>
 #include <unistd.h>
 
 #include "auth/ldap/gnutls.h"
 #include "auth/ldap/tls_version.h"
 #include "base/buf.h"
+#include "base/clock.h"
+#include "base/failpoint.h"
 #include "base/file.h"
 #include "base/json.h"
 #include "base/library.h"
@@ -24,6 +28,10 @@
 
 #define WAIT_MAX_S 90 /* no request lasts longer */
 #define PAGES_MAX  10000
+#define SHARED_MS  60000 /* how long a TLS context is reused: ldap.conf may name more files than the machine's CAs */
+
+/* Releases the reference that LDAP_OPT_X_TLS_CTX returns. libldap exports it, but installs no header with it. */
+void ldap_pvt_tls_ctx_free(void *context);
 
 #define FUNCTIONS(X)                                                                                                   \
     X(ldap_url_parse)                                                                                                  \
@@ -33,6 +41,7 @@
     X(ldap_get_option)                                                                                                 \
     X(ldap_connect)                                                                                                    \
     X(ldap_install_tls)                                                                                                \
+    X(ldap_pvt_tls_ctx_free)                                                                                           \
     X(ldap_start_tls_s)                                                                                                \
     X(ldap_sasl_bind_s)                                                                                                \
     X(ldap_passwd_s)                                                                                                   \
@@ -151,11 +160,70 @@ static int read_pems(LDAP *ldap, const json_t *config, size_t n, struct err *err
         if (pem[0] != '\0')
             rc = set_pem(ldap, pems[i].option, pem, &fds[i], err);
     }
-    if (rc == OK && lib.ldap_set_option(ldap, LDAP_OPT_X_TLS_NEWCTX, &as_client) != LDAP_OPT_SUCCESS)
+    if (rc == OK && (failpoint("ldap.new_tls_context") ||
+                     lib.ldap_set_option(ldap, LDAP_OPT_X_TLS_NEWCTX, &as_client) != LDAP_OPT_SUCCESS))
         rc = say_unusable(err);
     for (size_t i = 0; i < N_PEMS; i++)
         if (fds[i] >= 0)
             close(fds[i]);
+    return rc;
+}
+
+/* Parsing the machine's CAs costs several times the rest of a login, so connections share the context that has them. */
+struct shared_context {
+    void *context; /* libldap counts its references */
+    struct stat cas;
+    int64_t ends_ms;
+};
+
+static bool has_machine_cas(const json_t *config)
+{
+    return json_str(config, "certificate", "")[0] == '\0';
+}
+
+/* A client certificate becomes part of the context, whether it is the mount's or that of ~/.ldaprc. */
+static bool may_share_context(LDAP *ldap, const json_t *config)
+{
+    char *file = NULL;
+    lib.ldap_get_option(ldap, LDAP_OPT_X_TLS_CERTFILE, &file);
+    bool has_client_certificate = file != NULL || json_str(config, "client_tls_cert", "")[0] != '\0';
+    lib.ldap_memfree(file);
+    return has_machine_cas(config) && !has_client_certificate;
+}
+
+static bool is_current(const struct shared_context *shared, const struct stat *cas)
+{
+    return shared->context != NULL && clock_steady_ms() < shared->ends_ms && shared->cas.st_ino == cas->st_ino &&
+           shared->cas.st_size == cas->st_size && shared->cas.st_ctim.tv_sec == cas->st_ctim.tv_sec &&
+           shared->cas.st_ctim.tv_nsec == cas->st_ctim.tv_nsec;
+}
+
+static int reuse_or_renew(LDAP *ldap, const json_t *config, struct shared_context *shared, struct err *err)
+{
+    struct stat cas = {0};
+    (void)stat(trust_file(), &cas);
+    if (is_current(shared, &cas))
+        return lib.ldap_set_option(ldap, LDAP_OPT_X_TLS_CTX, shared->context) == LDAP_OPT_SUCCESS ? OK
+                                                                                                  : say_unusable(err);
+    int rc = read_pems(ldap, config, 0, err);
+    lib.ldap_pvt_tls_ctx_free(shared->context);
+    *shared = (struct shared_context){.cas = cas, .ends_ms = clock_steady_ms() + SHARED_MS};
+    if (rc == OK)
+        lib.ldap_get_option(ldap, LDAP_OPT_X_TLS_CTX, &shared->context);
+    return rc;
+}
+
+/* A context also fixes whether the server is verified, and with OpenSSL the highest version. */
+static int set_context(LDAP *ldap, const json_t *config, size_t n_pems, struct err *err)
+{
+    static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
+    static struct shared_context contexts[2][TLS_NEWEST + 1];
+    if (!may_share_context(ldap, config))
+        return read_pems(ldap, config, n_pems, err);
+    struct shared_context *shared = &contexts[json_flag(config, "insecure_tls", false)][tls_version_max(config)];
+    pthread_mutex_lock(&mutex);
+    int rc = reuse_or_renew(ldap, config, shared, err);
+    pthread_mutex_unlock(&mutex);
     return rc;
 }
 
@@ -179,7 +247,7 @@ static int set_other_tls(LDAP *ldap, const json_t *config, struct err *err)
 {
     const int max = tls_version_max(config), protocol = LDAP_OPT_X_TLS_PROTOCOL_TLS1_0 + max;
     int rc = max < TLS_NEWEST ? set_limit(ldap, LDAP_OPT_X_TLS_PROTOCOL_MAX, &protocol, err) : OK;
-    return rc == OK ? read_pems(ldap, config, N_PEMS, err) : rc;
+    return rc == OK ? set_context(ldap, config, N_PEMS, err) : rc;
 }
 
 /* libldap gets only `certificate`; the callback sets the rest. */
@@ -190,13 +258,13 @@ static int set_gnutls(LDAP *ldap, const json_t *config, struct err *err)
         rc = set_limit(ldap, LDAP_OPT_X_TLS_CONNECT_CB, __extension__(const void *) ldap_gnutls_configure, err);
     if (rc == OK)
         rc = set_limit(ldap, LDAP_OPT_X_TLS_CONNECT_ARG, config, err);
-    return rc == OK ? read_pems(ldap, config, 1, err) : rc;
+    return rc == OK ? set_context(ldap, config, 1, err) : rc;
 }
 
 static int set_tls(LDAP *ldap, const json_t *config, struct err *err)
 {
     int check = json_flag(config, "insecure_tls", false) ? LDAP_OPT_X_TLS_NEVER : LDAP_OPT_X_TLS_DEMAND;
-    if (json_str(config, "certificate", "")[0] != '\0')
+    if (!has_machine_cas(config))
         lib.ldap_set_option(ldap, LDAP_OPT_X_TLS_CACERTDIR, NULL); /* of the system's ldap.conf */
     else if (access(trust_file(), R_OK) == 0)
         lib.ldap_set_option(ldap, LDAP_OPT_X_TLS_CACERTFILE, trust_file());
@@ -367,9 +435,9 @@ static int open_one(struct host_access host, const json_t *config, const char *u
     int rc = set_options(ldap, config) ? OK : err_set(err, ERR_INTERNAL, "libldap refuses an option");
     if (!host_lends(host, HOST_ENVIRONMENT) || json_str(config, "client_tls_cert", "")[0] != '\0')
         forget_client_certificate(ldap);
+    const struct directory opened = {ldap, has_tls && has_machine_cas(config) && !may_share_context(ldap, config)};
     if (rc == OK && has_tls)
         rc = set_tls(ldap, config, err);
-    const struct directory opened = {ldap, .is_large = has_tls && json_str(config, "certificate", "")[0] == '\0'};
     wait_begin(&opened);
     if (rc == OK)
         rc = connect_allowed(host, ldap, url, err);

@@ -426,6 +426,11 @@ int mount_get_exactly(struct request *req, const char *path, json_t **ret_value)
 int mount_get_shared(struct request *req, const char *path, json_t **ret_value) MUST_CHECK;
 /* OK if there is a record, else ERR_NOTFOUND. It is not decrypted. */
 int mount_has(struct request *req, const char *path) MUST_CHECK;
+/*
+ * Appends bytes that differ for each record and each write of it, as a key for caches. It is not decrypted.
+ * ERR_NOTFOUND also if this request has written it.
+ */
+int mount_get_version(struct request *req, const char *path, struct buf *ret_version) MUST_CHECK;
 /* Settings: what is usual, an object in JSON, with what was written over it. The request's. */
 int mount_get_settings(struct request *req, const char *path, const char *usual, json_t **ret_settings) MUST_CHECK;
 int mount_put(struct request *req, const char *path, const json_t *value) MUST_CHECK;

@@ -55,6 +55,20 @@ int mount_has(struct request *req, const char *path)
     return report_storage_error(req, txn_has(req->txn, below_mount(req, path)), "cannot read from storage");
 }
 
+int mount_get_version(struct request *req, const char *path, struct buf *ret_version)
+{
+    unsigned char tag[BARRIER_TAG_SIZE];
+    const char *whole = below_mount(req, path);
+    int rc = txn_tag(req->txn, whole, tag);
+    if (rc != OK)
+        return report_storage_error(req, rc, "cannot read from storage");
+    if (memcmp(tag, tag + 1, sizeof tag - 1) == 0) /* all zeros or all ones: see txn_tag() */
+        return ERR_NOTFOUND;
+    buf_put(ret_version, tag, sizeof tag);
+    buf_puts(ret_version, whole);
+    return OK;
+}
+
 int mount_get_exactly(struct request *req, const char *path, json_t **ret_value)
 {
     struct buf text = BUF_INIT;
