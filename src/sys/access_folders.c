@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "base/api_path.h"
-#include "base/buf.h"
 #include "base/json.h"
 #include "base/str.h"
 #include "core/engine/internal.h"
@@ -18,15 +17,13 @@
 #include "sys/access_review.h"
 
 #define PATHS_MAX   32
-#define ENTRIES_MAX 200000     /* in one response */
-#define KEPT_MAX    (32 << 20) /* bytes, about, of the surveys that are kept for principals with the same rules */
-#define ENTRY_SIZE  1024
+#define ENTRIES_MAX 200000 /* in one response */
 
 struct folder_review {
     struct review *review;
     struct scope scope;
-    json_t *surveys; /* survey_put_key() → its result */
-    size_t kept_size, n_entries;
+    struct survey_cache by_scope, by_folder;
+    size_t n_entries;
 };
 
 /* ---- Deciding about one path ---- */
@@ -96,16 +93,6 @@ static int decide(const struct area *area, const char *path, void *arg, struct f
 
 /* ---- One principal ---- */
 
-static void keep_survey(struct folder_review *folders, const struct buf *key, json_t *entries)
-{
-    if (folders->kept_size > KEPT_MAX) {
-        json_object_clear(folders->surveys);
-        folders->kept_size = 0;
-    }
-    folders->kept_size += key->len + (json_array_size(entries) + 1) * ENTRY_SIZE;
-    json_object_setn_new_nocheck(folders->surveys, (const char *)key->data, key->len, entries);
-}
-
 /* Whoever is beyond the limit is only counted. */
 static bool is_named(const struct review *review, const struct principal *principal)
 {
@@ -115,19 +102,17 @@ static bool is_named(const struct review *review, const struct principal *princi
 /* The result is borrowed until the next call. */
 static int find_entries(struct folder_review *folders, struct hearing hearing, json_t **ret_entries)
 {
-    const struct survey survey = {
-        &folders->scope, hearing.acl, hearing.page->namespace->path,
-        decide,          &hearing,    .wants_any = !is_named(folders->review, hearing.principal)};
-    struct buf key = BUF_INIT;
-    int rc = OK;
-    buf_put_u8(&key, (uint8_t)hearing.principal->kind);
-    buf_put_u8(&key, hearing.principal->token.entity_id[0] != '\0');
-    survey_put_key(&survey, &key);
-    *ret_entries = json_object_getn(folders->surveys, (const char *)key.data, key.len);
-    if (*ret_entries == NULL && (rc = survey_run(&survey, ret_entries)) == OK)
-        keep_survey(folders, &key, *ret_entries);
-    buf_close(&key);
-    return rc;
+    const struct principal *principal = hearing.principal;
+    const struct survey survey = {.scope = &folders->scope,
+                                  .by_scope = &folders->by_scope,
+                                  .by_folder = &folders->by_folder,
+                                  .acl = hearing.acl,
+                                  .namespace_path = hearing.page->namespace->path,
+                                  .decide = decide,
+                                  .arg = &hearing,
+                                  .variant = 2 * principal->kind + (principal->token.entity_id[0] != '\0'),
+                                  .wants_any = !is_named(folders->review, principal)};
+    return survey_run(&survey, ret_entries);
 }
 
 /* An empty list for each policy that the entries name. */
@@ -307,8 +292,9 @@ static int visit_namespaces(struct request *req, struct folder_review *folders)
 
 int review_folders(struct request *req, struct review *review)
 {
-    struct folder_review folders = {review, {req, 0, review->unknown}, json_object()};
-    request_own(req, folders.surveys);
+    struct folder_review folders = {review, {req, 0, review->unknown}, {json_object()}, {json_object()}};
+    request_own(req, folders.by_scope.results);
+    request_own(req, folders.by_folder.results);
     review_add_unknown(review,
                        "Future logins that combine a role's policies with an entity's, except with userpass and "
                        "AppRole, and identity templates whose values come from such a login.");

@@ -206,10 +206,11 @@ static int review_request(struct request *req, struct review *review)
                                           .path = field_str(req, "path", "")};
     struct probe probe;
     int rc = probe_open(req, &options, &probe);
-    probe.tries_second_paths = true;
     review->probe = &probe;
-    if (rc == OK)
+    if (rc == OK) {
+        probe_try_second_paths(&probe);
         rc = review_probe(req, review);
+    }
     review->probe = NULL;
     probe_close(&probe);
     return rc;

@@ -76,6 +76,19 @@ void probe_close(struct probe *probe)
     *probe = (struct probe){0};
 }
 
+void probe_try_second_paths(struct probe *probe)
+{
+    struct request *request = probe->request;
+    const struct route *routes = request->route != NULL ? acl_place_of_request(request, probe->path).routes : NULL;
+    struct buf seconds = BUF_INIT;
+    for (const struct route *second = routes; second != NULL && second->path != NULL; second++)
+        if (route_is_second_path(routes, second, request->route))
+            buf_put(&seconds, &second, sizeof(struct route *));
+    buf_put(&seconds, &(const struct route *){NULL}, sizeof(struct route *));
+    probe->second_routes = arena_dup(&request->arena, seconds.data, seconds.len);
+    buf_close(&seconds);
+}
+
 const char *probe_warning(const struct probe *probe)
 {
     const struct request *request = probe->request;
@@ -130,22 +143,22 @@ static json_t *describe_second_path(const struct hearing *hearing, struct arena 
     return NULL;
 }
 
-static json_t *describe_second_paths(const struct hearing *hearing, const char *path)
+static json_t *describe_second_paths(const struct hearing *hearing, const struct probe *probe)
 {
     struct request *request = hearing->request;
+    const char *path = probe->path;
     const struct acl_place place = acl_place_of_request(request, path);
     const struct route *first = request->route;
     json_t *description = NULL;
     struct arena arena;
-    if (first == NULL || place.routes == NULL)
+    if (probe->second_routes[0] == NULL)
         return NULL;
     const struct route_names names = route_names_of(first, path + place.mount_len);
     json_t *body = request->data;
     request->data = NULL; /* an empty body would say that a second path is about a new thing, not about this one */
     arena_init(&arena);
-    for (const struct route *second = place.routes; description == NULL && second->path != NULL; second++) {
-        if (!route_is_second_path(place.routes, second, first))
-            continue;
+    for (size_t i = 0; description == NULL && probe->second_routes[i] != NULL; i++) {
+        const struct route *second = probe->second_routes[i];
         request->route = second;
         bool creates = request->operation == OP_CREATE && second->exists != NULL;
         description =
@@ -164,8 +177,7 @@ json_t *probe_decide_by(const struct probe *probe, const struct principal *princ
     struct request *request = probe->request;
     const struct hearing hearing = {request, acl, principal, describe};
     json_t *description = describe_at(&hearing, request_rule_spelling(request, acl, probe->path), request->operation);
-    return description == NULL && probe->tries_second_paths ? describe_second_paths(&hearing, probe->path)
-                                                            : description;
+    return description == NULL && probe->second_routes != NULL ? describe_second_paths(&hearing, probe) : description;
 }
 
 int probe_decide(struct request *req, const struct probe *probe, struct principal *principal,
@@ -177,7 +189,7 @@ int probe_decide(struct request *req, const struct probe *probe, struct principa
     size_t own_folding = req->folds_behind;
     assert(namespace_is_within(request->namespace, principal->token.namespace));
     req->folds_behind = request->folds_behind;
-    bool is_anywhere = probe->tries_second_paths || request_is_decided_elsewhere(request);
+    bool is_anywhere = probe->second_routes != NULL || request_is_decided_elsewhere(request);
     int rc = policy_simulate(req, principal, drafts, is_anywhere ? NULL : probe->path, &acl);
     req->folds_behind = own_folding;
     if (rc != OK)

@@ -21,14 +21,15 @@ struct probe_options {
 struct probe {
     struct request *request;
     const char *path; /* as policies see it */
-    /* If the request's own path gives no description, probe_decide() tries its second paths. */
-    bool tries_second_paths;
+    const struct route **second_routes; /* see probe_try_second_paths(); ends with NULL */
 };
 
 int probe_parse_operation(struct request *req, const char *name, enum operation *ret_operation) MUST_CHECK;
 /* Errors have a message. Call probe_close() in any case. */
 int probe_open(struct request *req, const struct probe_options *options, struct probe *probe) MUST_CHECK;
 void probe_close(struct probe *probe);
+/* From now on, probe_decide() tries the request's second paths if its own path gives no description. */
+void probe_try_second_paths(struct probe *probe);
 
 /*
  * Returns a warning if the path has no endpoint, or if the endpoint's sudo and token requirements are unknown;

@@ -44,18 +44,28 @@ static struct route_region whole_route(struct arena *arena, const struct area *a
     return (struct route_region){route, region_of_route(arena, area->mount, route)};
 }
 
-static void add_route(struct arena *arena, struct area *area, struct route_region own)
+/* Keeps those of the first paths that have the same names as `own`. */
+static void add_route(struct arena *arena, struct area *area, struct route_region own,
+                      const struct route_region *firsts, size_t n)
 {
-    const struct route *rows[FIRST_PATHS_MAX];
-    size_t n = route_first_paths(area->mount->routes, own.route, rows);
     struct area_route route = {own, arena_alloc(arena, (n + 1) * sizeof *route.firsts), 0, area->routes};
     for (size_t i = 0; i < n; i++) {
-        const char *region = region_with_names(arena, area->mount, own, whole_route(arena, area, rows[i]));
+        const char *region = region_with_names(arena, area->mount, own, firsts[i]);
         if (region != NULL)
-            route.firsts[route.n_firsts++] = (struct route_region){rows[i], region};
+            route.firsts[route.n_firsts++] = (struct route_region){firsts[i].route, region};
     }
     area->may_fold |= (own.route->flags & ROUTE_FOLDS) != 0;
     area->routes = arena_dup(arena, &route, sizeof route);
+}
+
+static void add_route_with_firsts(struct arena *arena, struct area *area, struct route_region own)
+{
+    const struct route *rows[FIRST_PATHS_MAX];
+    struct route_region firsts[FIRST_PATHS_MAX];
+    size_t n = route_first_paths(area->mount->routes, own.route, rows);
+    for (size_t i = 0; i < n; i++)
+        firsts[i] = whole_route(arena, area, rows[i]);
+    add_route(arena, area, own, firsts, n);
 }
 
 static void find_routes(struct scope *scope, struct area *area)
@@ -69,7 +79,7 @@ static void find_routes(struct scope *scope, struct area *area)
         if (region != NULL && (route->flags & (ROUTE_UNAUTH | ROUTE_CHECKS_RIGHTS)))
             open = open != NULL ? open : region;
         if (region != NULL && !(route->flags & ROUTE_UNAUTH))
-            add_route(arena, area, (struct route_region){route, region});
+            add_route_with_firsts(arena, area, (struct route_region){route, region});
     }
     if (open != NULL)
         leave_out(scope, json_sprintf("Paths such as %s, which need no token or no rule.", shown(scope, open)));
@@ -258,24 +268,25 @@ static void add_head(json_t *heads, const char *region)
 }
 
 /* A guard also counts if it lacks the implied segment. */
-static void add_heads(struct scope *scope, const struct acl_place *mount, const char *region)
+static void add_heads(json_t *heads, struct arena *arena, const struct acl_place *mount, const char *region)
 {
     const char *slash = strchr(region + mount->mount_len, '/');
-    add_head(scope->heads, region);
+    add_head(heads, region);
     if (slash != NULL && has_implied_segment(mount))
-        add_head(scope->heads, arena_join(&scope->req->arena, mount->path, slash + 1, NULL));
+        add_head(heads, arena_join(arena, mount->path, slash + 1, NULL));
 }
 
-static void find_heads(struct scope *scope)
+/* A new reference. */
+static json_t *find_heads(struct arena *arena, const struct area *areas)
 {
-    scope->heads = json_object();
-    request_own(scope->req, scope->heads);
-    for (const struct area *area = scope->areas; area != NULL; area = area->next) {
-        add_heads(scope, area->mount, area->region);
+    json_t *heads = json_object();
+    for (const struct area *area = areas; area != NULL; area = area->next) {
+        add_heads(heads, arena, area->mount, area->region);
         for (const struct area_route *route = area->routes; route != NULL; route = route->next)
             for (size_t i = 0; i < route->n_firsts; i++)
-                add_heads(scope, area->mount, route->firsts[i].region);
+                add_heads(heads, arena, area->mount, route->firsts[i].region);
     }
+    return heads;
 }
 
 /* Up to the rule's first wildcard or template, one of the two begins with the other. Some routes ignore case. */
@@ -298,8 +309,23 @@ int scope_finish(struct scope *scope)
             add_second_paths(scope, area, route->own);
         rc = check_size(scope);
     }
-    find_heads(scope);
+    scope->heads = find_heads(&scope->req->arena, scope->areas);
+    request_own(scope->req, scope->heads);
     return rc;
+}
+
+struct scope scope_narrow(const struct scope *scope, struct arena *arena, const struct area *area, const char *region)
+{
+    struct area *part = arena_dup(arena, area, sizeof *area);
+    part->region = region;
+    part->routes = NULL;
+    part->next = NULL;
+    for (const struct area_route *route = area->routes; route != NULL; route = route->next) {
+        const struct route_region own = {route->own.route, region_intersect(arena, region, route->own.region)};
+        if (own.region != NULL)
+            add_route(arena, part, own, route->firsts, route->n_firsts);
+    }
+    return (struct scope){scope->req, scope->operations, scope->unknown, part, 1, find_heads(arena, part)};
 }
 
 json_t *scope_paths(const struct scope *scope)

@@ -16,5 +16,10 @@ struct area_route {
 
 /* False only if the rule cannot take part in any decision in the scope. */
 bool scope_is_near(const struct scope *scope, const struct acl_rule *rule);
+/*
+ * A scope with only the part of the area that is in `region`. It lives in the arena, except for its `heads`, which the
+ * caller releases.
+ */
+struct scope scope_narrow(const struct scope *scope, struct arena *arena, const struct area *area, const char *region);
 
 #endif

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "core/records/policy_advice/policy_survey.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/failpoint.h"
 #include "base/json.h"
 #include "base/str.h"
 #include "core/engine/request.h"
@@ -11,7 +13,13 @@
 #include "core/records/policy_advice/policy_explain.h"
 #include "core/records/policy_advice/policy_scope_private.h"
 
-/* ---- Keys ---- */
+#define CACHE_MAX   (32 << 20) /* bytes, about */
+#define ENTRY_SIZE  1024
+#define FOLDERS_MAX 256 /* each is compared with every rule */
+/* On these routes, a rule may grant a path outside its region, or none is needed. */
+#define ROUTES_UNBOUND (ROUTE_FOLDS | ROUTE_TRIMS | ROUTE_CHECKS_RIGHTS)
+
+/* ---- The caches ---- */
 
 static void put_text(struct buf *key, const char *text)
 {
@@ -31,8 +39,9 @@ static void put_rule(struct buf *key, const struct acl_rule *rule)
     }
 }
 
-void survey_put_key(const struct survey *survey, struct buf *key)
+static void put_key(const struct survey *survey, struct buf *key)
 {
+    buf_put_u32(key, survey->variant);
     put_text(key, survey->namespace_path);
     buf_put_u8(key, survey->wants_any);
     for (const struct acl *acl = survey->acl; acl != NULL; acl = acl->ceiling) {
@@ -44,6 +53,31 @@ void survey_put_key(const struct survey *survey, struct buf *key)
             if (scope_is_near(survey->scope, &acl->rules[i]))
                 put_rule(key, &acl->rules[i]);
     }
+}
+
+/* Takes over the reference. */
+static void cache_result(struct survey_cache *cache, const struct buf *key, json_t *result)
+{
+    if (cache->size > CACHE_MAX) {
+        json_object_clear(cache->results);
+        cache->size = 0;
+    }
+    cache->size += key->len + (json_array_size(result) + json_object_size(result) + 1) * ENTRY_SIZE;
+    json_object_setn_new_nocheck(cache->results, (const char *)key->data, key->len, result);
+}
+
+/* Calls run() unless the result is cached. Appends to `key`. The result is borrowed from the cache. */
+static int run_cached(const struct survey *survey, struct survey_cache *cache, struct buf *key,
+                      int (*run)(const struct survey *survey, json_t **ret_result), json_t **ret_result)
+{
+    put_key(survey, key);
+    *ret_result = json_object_getn(cache->results, (const char *)key->data, key->len);
+    if (*ret_result != NULL)
+        return OK;
+    int rc = run(survey, ret_result);
+    if (rc == OK)
+        cache_result(cache, key, *ret_result);
+    return rc;
 }
 
 /* ---- From findings to entries ---- */
@@ -59,7 +93,7 @@ struct area_survey {
     const struct area *area;
     struct arena arena;
     struct result *results; /* by the parts' index */
-    json_t *entries;        /* by their JSON text without the operations */
+    json_t *entries;        /* by their JSON text; they have no operations yet */
 };
 
 /* Another rule that allows as much has an entry of its own, but is no exception. */
@@ -93,20 +127,12 @@ static bool find_exceptions(struct area_survey *work, const struct part *part, j
     return has_endpoint;
 }
 
-/* Takes over the reference. Entries that differ only in their operation become one. */
+/* Takes over the reference. */
 static void add_entry(struct area_survey *work, json_t *entry)
 {
     char *key = json_format(entry);
-    const char *operation = operation_name(work->area->operation);
-    if (json_object_get(work->entries, key) == NULL) {
-        json_object_set_new(entry, "operations", json_array());
-        json_object_set_nocheck(work->entries, key, entry);
-    }
-    json_t *operations = json_list_at(json_object_get(work->entries, key), "operations");
-    if (!json_list_has(operations, operation))
-        json_array_append_new(operations, json_string(operation));
+    json_object_set_new_nocheck(work->entries, key, entry);
     json_text_free(key);
-    json_decref(entry);
 }
 
 static void list_part(struct area_survey *work, const struct part *part)
@@ -125,29 +151,7 @@ static void list_part(struct area_survey *work, const struct part *part)
     json_decref(except);
 }
 
-/* ---- Areas ---- */
-
-static bool rule_may_grant(struct area_survey *work, const struct acl_rule *rule)
-{
-    const struct area *area = work->area;
-    if (!(rule->capabilities & capability_for(area->operation)) || !scope_is_near(work->survey->scope, rule))
-        return false;
-    const char *region = region_of_pattern(&work->arena, &rule->pattern);
-    return region != NULL &&
-           (area->may_fold || region_intersect(&work->arena, region, area->region) != NULL ||
-            (operation_lists(area->operation) &&
-             region_intersect(&work->arena, arena_join(&work->arena, region, "/", NULL), area->region)));
-}
-
-/* Saves dividing an area in which no rule has the capability. */
-static bool acl_may_grant(struct area_survey *work)
-{
-    const struct acl *acl = work->survey->acl;
-    for (size_t i = 0; i < acl->n_rules; i++)
-        if (rule_may_grant(work, &acl->rules[i]))
-            return true;
-    return acl->is_root;
-}
+/* ---- One area ---- */
 
 static int decide_parts(struct area_survey *work, struct partition partition)
 {
@@ -173,17 +177,147 @@ static int survey_parts(struct area_survey *work, struct partition partition)
     return rc;
 }
 
-static int survey_area(const struct survey *survey, const struct area *area, json_t *entries, bool *is_complete)
+/* Returns a new object of the entries in the scope's only area, by their JSON text; or JSON's null. */
+static int survey_only_area(const struct survey *survey, json_t **ret_entries)
 {
-    struct area_survey work = {survey, area, .entries = entries};
+    struct area_survey work = {survey, survey->scope->areas, .entries = json_object()};
     struct partition partition;
-    int rc = request_in_time(survey->scope->req);
     arena_init(&work.arena);
-    if (rc == OK && acl_may_grant(&work)) {
-        *is_complete = partition_area(&work.arena, survey->scope, area, survey->acl, &partition);
-        rc = *is_complete ? survey_parts(&work, partition) : request_in_time(survey->scope->req);
-    }
+    bool is_complete = !failpoint("survey.partition") &&
+                       partition_area(&work.arena, survey->scope, work.area, survey->acl, &partition);
+    int rc = is_complete ? survey_parts(&work, partition) : request_in_time(survey->scope->req);
     arena_close(&work.arena);
+    if (rc == OK)
+        *ret_entries = is_complete ? json_incref(work.entries) : json_null();
+    json_decref(work.entries);
+    return rc;
+}
+
+/*
+ * ---- The folders of an area in which rules grant something. Few principals have the same policies, but many have the
+ * same rules for one folder, so each folder is surveyed and cached by itself. ----
+ */
+
+/* The paths of the area that the rule may grant; NULL if there are none. */
+static const char *granted_region(struct arena *arena, const struct survey *survey, const struct area *area,
+                                  const struct acl_rule *rule)
+{
+    if (!(rule->capabilities & capability_for(area->operation)) || !scope_is_near(survey->scope, rule))
+        return NULL;
+    const char *region = region_of_pattern(arena, &rule->pattern);
+    if (region == NULL || area->may_fold)
+        return region != NULL ? area->region : NULL;
+    const char *common = region_intersect(arena, region, area->region);
+    if (common != NULL || !operation_lists(area->operation))
+        return common;
+    return region_intersect(arena, arena_join(arena, region, "/", NULL), area->region) != NULL ? area->region : NULL;
+}
+
+/* The deepest folder that has the whole region, if that lies within the area; else the area's region. */
+static const char *folder_around(struct arena *arena, const struct area *area, const char *region)
+{
+    const char *slash = memrchr(region, '/', strcspn(region, REGION_ANY));
+    const char *folder = slash != NULL ? arena_printf(arena, "%.*s/" REGION_REST, (int)(slash - region), region) : NULL;
+    return folder != NULL && region_contains(area->region, folder) ? folder : area->region;
+}
+
+static bool has_unbound_route(const struct area *area)
+{
+    for (const struct area_route *route = area->routes; route != NULL; route = route->next)
+        if (route->own.route->flags & ROUTES_UNBOUND)
+            return true;
+    return false;
+}
+
+static int compare_regions(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+/* Drops those that lie in another, and returns how many are left. A wildcard sorts before any name. */
+static size_t keep_outermost(const char **regions, size_t n)
+{
+    size_t n_kept = 0;
+    qsort(regions, n, sizeof *regions, compare_regions);
+    for (size_t i = 0; i < n; i++)
+        if (n_kept == 0 || !region_contains(regions[n_kept - 1], regions[i]))
+            regions[n_kept++] = regions[i];
+    return n_kept;
+}
+
+/* Fills ret_folders, which has room for one more than the ACL's rules, with regions that do not overlap. */
+static size_t find_folders(struct arena *arena, const struct survey *survey, const struct area *area,
+                           const char **ret_folders)
+{
+    const struct acl *acl = survey->acl;
+    bool is_whole = acl->is_root;
+    size_t n = 0;
+    for (size_t i = 0; i < acl->n_rules && !is_whole; i++) {
+        const char *region = granted_region(arena, survey, area, &acl->rules[i]);
+        if (region != NULL)
+            is_whole = (ret_folders[n++] = folder_around(arena, area, region)) == area->region;
+    }
+    if (!is_whole && ((n = keep_outermost(ret_folders, n)) == 0 || (n <= FOLDERS_MAX && !has_unbound_route(area))))
+        return n;
+    ret_folders[0] = area->region;
+    return 1;
+}
+
+/* ---- All areas ---- */
+
+struct findings {
+    json_t *entries; /* by their JSON text without the operations */
+    bool is_complete;
+};
+
+/* Entries that differ only in their operation become one. */
+static void merge_entries(json_t *all, json_t *entries, const char *operation)
+{
+    const char *key;
+    json_t *entry;
+    json_object_foreach(entries, key, entry) {
+        if (json_object_get(all, key) == NULL) {
+            json_object_set_new_nocheck(all, key, json_copy(entry));
+            json_object_set_new(json_object_get(all, key), "operations", json_array());
+        }
+        json_t *operations = json_list_at(json_object_get(all, key), "operations");
+        if (!json_list_has(operations, operation))
+            json_array_append_new(operations, json_string(operation));
+    }
+}
+
+static int survey_folder(struct arena *arena, struct survey survey, const struct area *area, const char *folder,
+                         struct findings *findings)
+{
+    const struct scope narrow = scope_narrow(survey.scope, arena, area, folder);
+    struct buf key = BUF_INIT;
+    json_t *entries = NULL;
+    survey.scope = &narrow;
+    buf_put_u64(&key, (uintptr_t)area);
+    put_text(&key, folder);
+    int rc = run_cached(&survey, survey.by_folder, &key, survey_only_area, &entries);
+    merge_entries(findings->entries, entries, operation_name(area->operation));
+    findings->is_complete = !json_is_null(entries);
+    buf_close(&key);
+    json_decref(narrow.heads);
+    return rc;
+}
+
+static bool is_over(const struct survey *survey, const struct findings *findings)
+{
+    return !findings->is_complete || (survey->wants_any && json_object_size(findings->entries) > 0);
+}
+
+static int survey_area(const struct survey *survey, const struct area *area, struct findings *findings)
+{
+    struct arena arena;
+    int rc = request_in_time(survey->scope->req);
+    arena_init(&arena);
+    const char **folders = arena_alloc(&arena, (survey->acl->n_rules + 1) * sizeof *folders);
+    size_t n = find_folders(&arena, survey, area, folders);
+    for (size_t i = 0; rc == OK && i < n && !is_over(survey, findings); i++)
+        rc = survey_folder(&arena, *survey, area, folders[i], findings);
+    arena_close(&arena);
     return rc;
 }
 
@@ -196,17 +330,23 @@ static json_t *values_of(json_t *object)
     return values;
 }
 
+static int survey_areas(const struct survey *survey, json_t **ret_entries)
+{
+    struct findings findings = {json_object(), true};
+    int rc = OK;
+    for (const struct area *area = survey->scope->areas; rc == OK && area != NULL; area = area->next)
+        if (str_starts_with(area->namespace_path, survey->namespace_path) && !is_over(survey, &findings))
+            rc = survey_area(survey, area, &findings);
+    if (rc == OK)
+        *ret_entries = findings.is_complete ? values_of(findings.entries) : json_null();
+    json_decref(findings.entries);
+    return rc;
+}
+
 int survey_run(const struct survey *survey, json_t **ret_entries)
 {
-    json_t *entries = json_object();
-    bool is_complete = true;
-    int rc = OK;
-    for (const struct area *area = survey->scope->areas; rc == OK && is_complete && area != NULL; area = area->next)
-        if (str_starts_with(area->namespace_path, survey->namespace_path) &&
-            !(survey->wants_any && json_object_size(entries) > 0))
-            rc = survey_area(survey, area, entries, &is_complete);
-    if (rc == OK)
-        *ret_entries = is_complete ? values_of(entries) : json_null();
-    json_decref(entries);
+    struct buf key = BUF_INIT;
+    int rc = run_cached(survey, survey->by_scope, &key, survey_areas, ret_entries);
+    buf_close(&key);
     return rc;
 }
