@@ -6,17 +6,19 @@ import dataclasses
 import pathlib
 import statistics
 import tempfile
+import time
 from collections.abc import Iterator
 
 import who_can
 from bench import Bed, ended_cpu_seconds, rounded, say
-from burst import cpu_seconds, send, wait_until_idle
+from burst import IDLE_SHARE, IDLE_STEP_S, cpu_seconds, send, wait_until_idle
 from cpu import WARM_UP_S, measure_in_turns
 from defaults_rows import ROWS
 from rows import Site
 from sections import publish
 
 from lib.node import Bao, Coffer
+from lib.process import wait_for
 
 CONNECTIONS = 4  # few, so that their handshakes do not count in a short burst
 REPEATS = 3
@@ -24,7 +26,6 @@ PLUGINS = ("ldap login", "aws login")  # OpenBao has these only as separate prog
 COMMANDS = ["status", "token lookup", "kv get kv/key-1", "kv put kv/key-1 a=b", "kv list kv", "secrets list"]
 REVIEWS = ["policy who-can read secret/data/team0/app0/db", "policy who-can secret/team0/", "policy who-can -format=csv secret/",
            "policy holders staff", "config export DIR", "config diff DIR", "expiring"]  # OpenBao has none of these
-PEOPLE = (1_000, 10_000)
 
 
 @contextlib.contextmanager
@@ -43,11 +44,18 @@ def compared(name: str, ours: float, theirs: float | None = None) -> str:
     return line
 
 
+def is_idle(bed: Bed) -> bool:
+    before = cpu_seconds(bed)
+    time.sleep(IDLE_STEP_S)
+    return cpu_seconds(bed) - before < IDLE_SHARE * IDLE_STEP_S
+
+
 def request_row(sites: list[Site], name: str, options: argparse.Namespace) -> str:
     able = sites[:1] if name.startswith(PLUGINS) else sites
     loads = {site: dataclasses.replace(ROWS[name](site), connections=CONNECTIONS) for site in able}
     for site, load in loads.items():
         send(site.bed, load, WARM_UP_S)
+    wait_for("Coffer has made its spare RSA keys", lambda: is_idle(sites[0].bed), timeout=120)
     return compared(name, *measure_in_turns(loads, name, False, options))
 
 
@@ -70,10 +78,10 @@ def review_column(people: int) -> list[str]:
         return [" + ".join(map(rounded, run_command(site.bed, command))) for command in REVIEWS]
 
 
-def review_table() -> list[str]:
+def review_table(sizes: list[int]) -> list[str]:
     return ["With a policy and a group for every ten people. CPU time of the command + that of the server, in ms:", "",
-            f"| command | {' | '.join(f'{people:,} people' for people in PEOPLE)} |", "|---|" + "--:|" * len(PEOPLE),
-            *(f"| `{command}` | {' | '.join(cells)} |" for command, *cells in zip(REVIEWS, *map(review_column, PEOPLE), strict=True))]
+            f"| command | {' | '.join(f'{people:,} people' for people in sizes)} |", "|---|" + "--:|" * len(sizes),
+            *(f"| `{command}` | {' | '.join(cells)} |" for command, *cells in zip(REVIEWS, *map(review_column, sizes), strict=True))]
 
 
 def arguments() -> argparse.Namespace:
@@ -81,6 +89,7 @@ def arguments() -> argparse.Namespace:
     parser.add_argument("--rows", nargs="+", metavar="TEXT", help="only the requests whose name contains one of these, and no commands")
     parser.add_argument("--seconds", type=float, default=0.7, help="for each figure and round")
     parser.add_argument("--rounds", type=int, default=1, help="a figure is their mean")
+    parser.add_argument("--people", type=int, nargs="+", default=[1_000, 10_000], help="for the questions about access")
     parser.add_argument("--perf", type=pathlib.Path, metavar="FOLDER", help="records a profile of Coffer for each request")
     return parser.parse_args()
 
@@ -95,7 +104,7 @@ def main() -> None:
     head = ["| Coffer | OpenBao | times |", "|---|--:|--:|--:|"]
     publish("defaults", [f"One node; {CONNECTIONS} connections; {options.seconds * options.rounds:g} s a figure. The server's CPU time per request, in µs:", "",
                          f"| request {head[0]}", head[1], *requests, "",
-                         "CPU time of the command's own process, in ms:", "", f"| command {head[0]}", head[1], *commands, "", *review_table()])
+                         "CPU time of the command's own process, in ms:", "", f"| command {head[0]}", head[1], *commands, "", *review_table(options.people)])
 
 
 if __name__ == "__main__":

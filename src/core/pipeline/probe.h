@@ -20,7 +20,7 @@ struct probe_options {
 
 struct probe {
     struct request *request;
-    const char *path; /* as policies see it */
+    const char *path;                   /* as policies see it */
     const struct route **second_routes; /* see probe_try_second_paths(); ends with NULL */
 };
 

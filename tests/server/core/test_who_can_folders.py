@@ -2,6 +2,7 @@
 """`policy who-can` for folders. tests/properties/who_can.py compares its verdicts on kv with real requests."""
 import csv
 import io
+import itertools
 import json
 import pathlib
 import subprocess
@@ -11,6 +12,7 @@ import pytest
 
 from lib.approvals import Office, controlled
 from lib.client import Client
+from lib.counts import countable, passes
 from lib.node import Node
 from lib.pages import rules
 from lib.plugin_programs import stanza
@@ -237,3 +239,22 @@ def test_a_csv_file_keeps_names_and_has_no_formulas(server: Node, team: Client, 
 def test_the_ways_to_learn_of_a_folder_without_a_request_to_it_are_named_as_not_covered(team: Client, way: str) -> None:
     unknown = ask(team, "secret/prod/")["unknown"]
     assert any(way in sentence for sentence in unknown)
+
+
+# ---- Cost ----
+
+def test_a_folder_is_divided_once_for_all_who_have_the_same_rules_in_it(nodes: Any) -> None:
+    """No two of the 28 people have the same policies."""
+    node = nodes.node(env=countable("survey.partition"))
+    node.start()
+    root, teams = node.ready().root, [f"team{number}" for number in range(8)]
+    root.write("sys/mounts/secret", type="kv-v2").ok()
+    for name in teams:
+        root.write(f"sys/policies/acl/{name}", policy=rules({f"secret/data/teams/{name}/*": "read", f"secret/data/teams/{name}/admin": "deny"})).ok()
+    for pair in itertools.combinations(teams, 2):
+        root.write("identity/entity", name="-".join(pair), policies=pair).ok()
+    found: dict[str, Any] = {}
+    divisions = passes(node, "survey.partition", lambda: found.update(ask(root, "secret/data/", operations="read")))
+    for pair in itertools.combinations(teams, 2):
+        assert places(found, "-".join(pair)) == {f"read secret/data/teams/{name}/* but secret/data/teams/{name}/admin" for name in pair}
+    assert divisions == len(teams) + len(row_of(found, "root", "token")["access"])
