@@ -202,6 +202,12 @@ struct route {
      */
     const char *variant, *second_path_of;
     enum route_namespace namespace;
+    /*
+     * What the operation replaces or destroys, in sentences that the web UI shows when it asks for confirmation. It
+     * asks before every OP_DELETE anyway. is_grave: much is lost for good, so the user must also type the path.
+     */
+    const char *loss;
+    bool is_grave;
 };
 
 /*
