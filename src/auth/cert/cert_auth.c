@@ -41,7 +41,8 @@ static const struct route routes[] = {
     {"crls/:name", OP_READ, cert_crl_read, ROUTE_FOLDS | ROUTE_CONFIG,
      "Read a certificate revocation list.", crl_fields, NULL},
     {"crls/:name", OP_UPDATE, cert_crl_write, ROUTE_FOLDS, "Create or update a certificate revocation list.",
-     crl_fields, NULL},
+     crl_fields, NULL,
+     .loss = "What is stored there now is overwritten."},
     {"crls/:name", OP_DELETE, cert_crl_delete, ROUTE_FOLDS, "Delete a certificate revocation list.", crl_fields, NULL},
     {"config", OP_READ, record_route_read, ROUTE_CONFIG, "Read the settings of the auth method.", config_fields,
      .records = &cert_config_record},
@@ -65,6 +66,7 @@ const struct engine cert_engine = {
     .renew = cert_renew,
     .login_role = cert_login_role,
     .expiring = &cert_expiring,
+    .forget = cert_crl_forget_filters,
     .import = &cert_importer,
     .unsupported = unsupported,
 };

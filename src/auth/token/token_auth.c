@@ -9,8 +9,10 @@
 #include "auth/token/create.h"
 #include "auth/token/role.h"
 #include "core/engine/record.h"
+#include "core/engine/warning_header.h"
 #include "core/records/identity/holder.h"
 #include "core/engine/request.h"
+#include "core/records/identity/person.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/token/token.h"
 #include "storage/txn/txn.h"
@@ -41,6 +43,10 @@ static int reply_token(struct request *req, const struct token *token, const cha
     buf_reserve(&text, 1024);
     token_put(&text, req, &shown, policies, show_id);
     reply_data_text(req, &text);
+    if (request_prefers_body(req)) {
+        reply_data(req, json_incref(reply_tree(req)));
+        person_add_name(req, token->entity_id, reply_tree(req));
+    }
     return OK;
 }
 
@@ -216,13 +222,17 @@ static const struct route routes[] = {
      .namespace = NAMESPACE_OF_CALLER},
     {"renew-accessor", OP_UPDATE, renew_accessor, 0, "Renew a token by its accessor.", token_fields, NULL},
     {"revoke", OP_UPDATE, revoke, ROUTE_FREES, "Revoke a token with its child tokens and leases.", token_fields,
-     .namespace = NAMESPACE_OF_TOKEN},
+     .namespace = NAMESPACE_OF_TOKEN,
+     .loss = "The token stops working, and so do its child tokens and credentials."},
     {"revoke-self", OP_UPDATE, revoke_self, ROUTE_FREES, "Revoke the request's own token.", NULL,
-     .namespace = NAMESPACE_OF_CALLER},
+     .namespace = NAMESPACE_OF_CALLER,
+     .loss = "The token stops working, and so do its child tokens and credentials."},
     {"revoke-accessor", OP_UPDATE, revoke_accessor, ROUTE_FREES, "Revoke a token by its accessor.", token_fields,
-     .namespace = NAMESPACE_OF_ACCESSOR},
+     .namespace = NAMESPACE_OF_ACCESSOR,
+     .loss = "The token stops working, and so do its child tokens and credentials."},
     {"revoke-orphan", OP_UPDATE, revoke_orphan, ROUTE_FREES, "Revoke a token but keep its child tokens; requires sudo.",
-     token_fields, .namespace = NAMESPACE_OF_TOKEN},
+     token_fields, .namespace = NAMESPACE_OF_TOKEN,
+     .loss = "The token stops working, and so do its credentials."},
     {"tidy", OP_UPDATE, tidy, 0, "Has no effect: there is never anything to clean up.", NULL, NULL},
     {0},
 };
