@@ -79,7 +79,10 @@ static bool needs_sudo_at(const struct fixed_mount *mount, const char *path)
     return route_has_path(routes_of_type(mount->type, mount->path), path + strlen(mount->path), ROUTE_SUDO);
 }
 
-/* The route of any engine that fits, one that needs sudo first; or NULL. A route for all paths says nothing. */
+/*
+ * Returns a route of any engine that fits, one that needs sudo first; or NULL. A catch-all route is skipped, because it
+ * fits every path.
+ */
 static const struct route *route_of_any_engine(enum engine_kind kind, const char *path, const char *operation)
 {
     const struct route *found = NULL;

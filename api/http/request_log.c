@@ -112,7 +112,7 @@ static json_t *safe_text(const struct http_call *call, const char *text, size_t 
 
 /* ---- The line ---- */
 
-/* Empty for a Unix socket. */
+/* Returns "address:port", or "" for a client of a Unix socket. */
 static json_t *client_address(const struct http_call *call)
 {
     if (call->remote_addr[0] == '\0')

@@ -8,7 +8,7 @@
 /* A log level, or NULL, "" or "off" for no lines. Any other text turns them off too, and returns ERR_INVALID. */
 int request_log_set_level(const char *text) MUST_CHECK;
 bool request_log_is_on(void);
-/* Does nothing while it is off. Only the reply's status and IDs are used. */
+/* Logs a completed request, unless the request log is off. Only the reply's status and IDs are used. */
 void request_log(const struct http_call *call, const struct http_reply *reply);
 
 #endif

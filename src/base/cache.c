@@ -17,7 +17,7 @@ static struct cache_slot *find_slot(struct cache *cache, size_t hash, const stru
     for (size_t way = 0; way < WAYS; way++) {
         struct cache_slot *slot = slot_at(cache, hash, way);
         if (slot->value != NULL && slot->key.len == key->len &&
-            (key->len == 0 || memcmp(slot->key.data, key->data, key->len) == 0)) /* of a token without policies */
+            (key->len == 0 || memcmp(slot->key.data, key->data, key->len) == 0)) /* a key may be empty */
             return slot;
     }
     return NULL;

@@ -19,7 +19,7 @@ struct sockaddr;
 /* Passed by value. A zeroed struct grants nothing, so code that forgets to set it fails closed. */
 struct host_access {
     bool is_unrestricted;
-    bool has_loopback;   /* it is lent whatever the rules say: by -dev, or to revoke a lease that was issued with it */
+    bool has_loopback;   /* loopback is allowed despite the rules: with -dev, or to revoke a lease that used it */
     const json_t *rules; /* the settings of the block, or NULL; they live as long as the server */
 };
 

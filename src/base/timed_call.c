@@ -10,7 +10,7 @@
 
 #define POLL_MS     100 /* nothing signals that a deadline has passed or moved, or that a job is stopping */
 #define STOPPING_MS 2000
-#define PATIENCE_MS 1000 /* with a holder that was overdue already, and may be about to return */
+#define PATIENCE_MS 1000 /* how long a caller waits for an overdue holder, which may be about to return */
 #define NO_DEADLINE INT64_MAX
 
 struct timed_call {

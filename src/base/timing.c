@@ -38,7 +38,7 @@ void timing_resume(struct timing *timing)
 
 void timing_pause(struct timing *timing, enum timing_part part)
 {
-    if (timing->paused_us != 0) /* it passes from one queue to the next */
+    if (timing->paused_us != 0) /* the request passes from one queue to the next */
         timing_resume(timing);
     for (int i = 0; i < TIMING_PARTS; i++)
         timing->us[i] += thread.us[i] - timing->thread_us[i];

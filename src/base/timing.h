@@ -12,9 +12,9 @@
 #include <stdint.h>
 
 enum timing_part {
-    TIMING_OWN,     /* in no part of its own */
-    TIMING_WAITING, /* for a thread, a target's slot, a lock, or before a retry */
-    TIMING_SERVICE, /* for the response of another service, a plugin or a device */
+    TIMING_OWN,     /* the time that no other part covers */
+    TIMING_WAITING, /* waiting for a thread, a target's slot or a lock, or before a retry */
+    TIMING_SERVICE, /* waiting for another service, a plugin or a device */
     TIMING_COMMIT,
     TIMING_AUDIT,
     TIMING_PARTS
@@ -24,11 +24,11 @@ enum timing_part {
 void timing_begin(enum timing_part part);
 void timing_end(void);
 
-/* Zeroed at first. One thread at a time may use it. */
+/* The times of one request. It starts zeroed, and one thread at a time may use it. */
 struct timing {
     int64_t us[TIMING_PARTS];        /* complete up to paused_us */
     int64_t thread_us[TIMING_PARTS]; /* the thread's totals at timing_resume() */
-    int64_t paused_us;               /* steady clock; 0 while it runs */
+    int64_t paused_us;               /* steady clock; 0 while the request runs */
     enum timing_part paused_for;
 };
 

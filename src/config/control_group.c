@@ -44,7 +44,7 @@ static int check_names(const json_t *block, const char *key, struct err *err)
     return is_valid ? OK : err_set(err, ERR_INVALID, "%s must be a list of names", key);
 }
 
-/* 0 if it is absent. */
+/* An absent key gives a duration of 0. */
 static int parse_duration(const json_t *group, const char *key, int64_t *ret_ttl_s, struct err *err)
 {
     const json_t *value = json_object_get(group, key);
@@ -102,7 +102,7 @@ static int add_controlled(const json_t *block, json_t *capabilities, struct err 
     return rc;
 }
 
-/* Those of the control group and of the factor together; all if neither names any. */
+/* Collects the capabilities that the control group or the factor names, or all capabilities if neither names any. */
 static int parse_controlled(const json_t *group, const json_t *block, json_t *capabilities, struct err *err)
 {
     int rc = add_controlled(group, capabilities, err);

@@ -21,7 +21,7 @@ int device_gate_enter(const struct device *device, const struct digest *digest, 
  * algorithm, since the key may allow others. A refusal costs the device nothing, and pauses none.
  */
 void device_gate_report(const struct device *device, const struct digest *digest, int rc, const struct err *err);
-/* The provider has returned. */
+/* Frees the call's place in the gate. Call it when the provider has returned. */
 void device_gate_leave(const char *key_id);
 /* Whether the key's last signature has failed. */
 bool device_gate_is_failing(const char *key_id);

@@ -76,7 +76,7 @@ int hsm_fail_without(const char *what, const struct hsm_key *key, struct err *er
                    key->label, key->id);
 }
 
-/* ret_n: how many there are, as far as two. */
+/* Finds up to two matching objects, and sets *ret_n to their number. */
 static int look_for(const struct hsm *hsm, struct ck_attribute *wanted, unsigned long n_wanted,
                     ck_object_handle_t ret_found[2], unsigned long *ret_n, struct err *err)
 {

@@ -58,7 +58,7 @@ enum hsm_login {
     LOGIN_OWN,   /* with the call's PIN, or with one that has replaced it in its config */
     LOGIN_TRIAL, /* with a PIN that is being written to the call's config, and may not be stored in the end */
 };
-/* Which login the session has that this call may use. */
+/* Returns which kind of login the session has for this call's purposes. */
 enum hsm_login hsm_login_for(struct hsm *hsm);
 /* ERR_DENIED if the PIN must not be sent to the token. Calls no device. */
 int hsm_check_pin(const struct hsm *hsm, struct err *err) MUST_CHECK;
@@ -67,7 +67,10 @@ int hsm_log_in(struct hsm *hsm, struct err *err) MUST_CHECK;
 void hsm_log_out(struct hsm *hsm);
 /* Call it after C_SignInit() or C_DecryptInit(): gives the PIN again if the key has CKA_ALWAYS_AUTHENTICATE. */
 int hsm_authorize(struct hsm *hsm, ck_object_handle_t key, struct err *err) MUST_CHECK;
-/* A pin_written_s that covers the place's own write and all earlier ones, but none that is still to come. */
+/*
+ * Returns a time for pin_written_s that covers the place's own write of the PIN and all earlier ones, but no write that
+ * is still to come.
+ */
 int64_t hsm_written_until_now(const struct hsm_place *place);
 
 /* ---- find.c. ERR_NOTFOUND: there is no such token or key. ---- */
@@ -77,7 +80,7 @@ int hsm_find_slot(const struct ck_function_list *calls, const struct hsm_place *
                   struct err *err) MUST_CHECK;
 /* Checks that hsm->info is that of the token which hsm->place names. */
 int hsm_check_token(const struct hsm *hsm, struct err *err) MUST_CHECK;
-/* ERR_NOTFOUND has no message here. */
+/* Finds a key object by its label, its ID or both. ERR_NOTFOUND has no message here. */
 int hsm_find_key(const struct hsm *hsm, const struct hsm_key *key, ck_object_class_t class, ck_key_type_t type,
                  ck_object_handle_t *ret, struct err *err) MUST_CHECK;
 int hsm_fail_without(const char *what, const struct hsm_key *key, struct err *err);
@@ -89,7 +92,7 @@ struct hsm_hash {
     ck_mechanism_type_t type;
     ck_rsa_pkcs_mgf_type_t mask;
 };
-/* NULL if it is unknown. */
+/* Returns NULL if no hash has this name. */
 const struct hsm_hash *hsm_find_hash(const char *name);
 
 /*

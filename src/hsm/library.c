@@ -35,7 +35,7 @@ struct hsm_library {
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static struct hsm_library *libraries;
-static atomic_int n_loads; /* that have succeeded, or have not returned */
+static atomic_int n_loads; /* the loads that have succeeded, or have not returned yet */
 
 /* ---- Loading ---- */
 
@@ -233,7 +233,7 @@ static bool needs_start(const struct hsm_library *library, uint64_t stale_starts
     return !library->is_running || library->n_starts == stale_starts;
 }
 
-/* *hsm: the cached token, or NULL. */
+/* Starts the library if needed. If *hsm is NULL, because no token is cached, searches for the token. */
 static int prepare(struct hsm_library *library, const struct hsm_place *place, uint64_t stale_starts, struct hsm **hsm,
                    bool *ret_has_turn, struct err *err)
 {

@@ -12,7 +12,7 @@ void page_put_plain(struct buf *page, const char *text);
 /* Appends Markdown, escaped for a table cell. */
 void page_put_cell(struct buf *page, const char *markdown);
 
-/* Each writes a page. */
+/* Each of these functions writes one page of the reference. */
 void reference_commands(struct buf *page, const struct cli_foreign *foreign);
 void reference_configuration(struct buf *page);
 void reference_metrics(struct buf *page);

@@ -64,7 +64,7 @@ int export_read(struct export_scope *scope, const struct route *route, struct ex
 
 /* ---- config_export_shapes.c ---- */
 
-/* Never NULL. */
+/* Returns how the route differs from the usual, or an empty shape. Never NULL. */
 const struct export_shape *export_shape_of(const struct mount *mount, const struct route *route);
 
 /* ---- config_export_names.c ---- */

@@ -90,7 +90,7 @@ static size_t address_length(const char *text, const char *ends)
     return len;
 }
 
-/* With its '@', as a parser of URLs sees it; 0 if there is none. */
+/* Returns the length of the user info with its '@', as a parser of URLs sees it; 0 if there is none. */
 static size_t user_info_length(const char *address)
 {
     const char *at = memrchr(address, '@', strcspn(address, "/?# \t\r\n"));

@@ -25,7 +25,7 @@ static void add_path(json_t *paths, const char *dir, const char *name)
     json_array_append_new(paths, json_pack("s+%", dir, name, len > 0 && name[len - 1] == '/' ? len - 1 : len));
 }
 
-/* For maps that may hold anything: keeps all names, but only the values of these. */
+/* For maps that may hold anything: keeps all names, but only the values of those in `plain`. */
 static void redact_others(json_t *map, const char *const *plain)
 {
     const char *name;

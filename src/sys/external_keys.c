@@ -16,7 +16,7 @@ static const struct key_provider *provider_of(const struct external_key *key)
     return key_provider_find(json_str(key->config, "plugin", ""));
 }
 
-/* The settings may be wrong as well as the device, so its failures are the client's. */
+/* The settings may be at fault as well as the device, so a device's failure is reported as a mistake in the request. */
 static int fail_verification(struct request *req, int rc, const char *what)
 {
     if (rc != ERR_INVALID && rc != ERR_DENIED && rc != ERR_UPSTREAM && rc != ERR_UPSTREAM_BUSY)

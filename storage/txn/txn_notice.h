@@ -11,7 +11,7 @@
 struct batch;
 struct txn;
 
-/* The buffer to append them to. */
+/* Returns the buffer to which the transaction's notices are appended. */
 struct buf *txn_notices(struct txn *txn);
 /* As given to txn_set_root(), so that a notice can say where its record is. */
 const char *txn_root(const struct txn *txn);

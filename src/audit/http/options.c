@@ -220,7 +220,7 @@ static int read_timeout(const json_t *options, int *ret_ms, struct err *err)
 int audit_http_bound_ms(const json_t *options)
 {
     int ms;
-    return read_timeout(options, &ms, NULL) == OK ? ms : TIMEOUT_MAX_MS; /* then it does not open either */
+    return read_timeout(options, &ms, NULL) == OK ? ms : TIMEOUT_MAX_MS; /* an invalid device does not open anyway */
 }
 
 bool audit_http_takes_batches(const json_t *options)

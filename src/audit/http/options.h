@@ -14,7 +14,7 @@
 
 #define AUDIT_HTTP_HEADERS_MAX 32
 
-/* With references resolved. A text that is not given is empty. */
+/* A device's options, with their references resolved. A text that is not given is empty. */
 struct audit_http_options {
     struct arena arena; /* owns the texts */
     const char *uri;
@@ -30,7 +30,7 @@ json_t *audit_http_parse_headers(const char *text);
 /* Whether the text names a file or a variable. */
 bool audit_http_is_reference(const char *text);
 
-/* For struct audit_device. */
+/* These implement the members of struct audit_device that have the same names. */
 int audit_http_bound_ms(const json_t *options);
 bool audit_http_takes_batches(const json_t *options);
 int audit_http_check_api_options(const json_t *options, struct err *err) MUST_CHECK;

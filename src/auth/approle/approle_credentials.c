@@ -142,7 +142,7 @@ const struct credential_store approle_credential_store = {
     .find = find_secret_id,
 };
 
-/* One that never expires is described too, because it replaces the role's earlier ones. */
+/* A secret ID that never expires is described too, because it replaces the role's earlier ones. */
 static int describe_expiry(struct request *req, const char *name, const json_t *record, struct expiring_item *ret)
 {
     const json_t *role = NULL;

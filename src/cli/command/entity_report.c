@@ -141,7 +141,7 @@ static void print_crls(struct report *report)
                                       credential_printable(report->cli, cli_join(report->cli, mounts, ", "))));
 }
 
-/* What no revocation can end, once for all credentials. */
+/* Prints each note on what no revocation can end, once for all credentials. */
 static void print_notes(struct report *report)
 {
     const json_t *ended = with_outcome(report, "credentials", report->is_dry_run ? "would_revoke" : "revoked"), *one;

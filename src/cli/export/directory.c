@@ -174,7 +174,7 @@ static const char *json_file_text(struct cli *cli, const json_t *value)
 
 /* ---- The manifest ---- */
 
-/* Its lists of API paths. */
+/* The manifest's lists of API paths, one for each kind of file. */
 static const struct {
     const char *member, *extension;
     int (*read)(const struct directory *dir, const char *name, json_t **ret_value);
@@ -208,7 +208,7 @@ static int read_manifest(const struct directory *dir, json_t **ret_manifest)
     return EXIT_OK;
 }
 
-/* With `former`, the manifest of a run that has begun: it claims the files of both exports. */
+/* With the `former` manifest, this marks an export as unfinished, and claims the files of both exports. */
 static int write_manifest(const struct directory *dir, const struct export *export, const json_t *former)
 {
     struct cli *cli = dir->cli;

@@ -22,7 +22,7 @@ struct export
 struct export export_new(struct cli *cli);
 /* A policy's text with only LF at each line's end, where git and editors change blanks. NULL if it is not UTF-8. */
 json_t *export_policy_text(const char *text);
-/* Both return an exit code. */
+/* These read an export from a directory, and write one to it. Both return an exit code. */
 int export_load(struct cli *cli, const char *dir, struct export *ret);
 int export_save(struct cli *cli, const char *dir, const struct export *export);
 

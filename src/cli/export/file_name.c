@@ -22,7 +22,7 @@ static bool is_device(struct cli *cli, const char *segment)
     return str_is_one_of(stem, devices) || (is_port && strlen(stem) == 4 && isdigit((unsigned char)stem[3]));
 }
 
-/* A capital becomes '+' and the small letter, and an empty segment '%'. What else is unsafe is percent-encoded. */
+/* A capital becomes '+' and the small letter, and an empty segment '%'. Other unsafe bytes are percent-encoded. */
 static void put_segment(struct cli *cli, const char *segment, struct buf *out)
 {
     bool looks_like_file = glob_fits("*.json", segment) || glob_fits("*.hcl", segment);

@@ -37,7 +37,7 @@ static bool lacks_entity_search(const struct upgrade_record *policy)
 
 /* ---- Secrets engines ---- */
 
-/* The server shows its default template in place of none. That one has only ever had one name. */
+/* The server shows its default template if none is set. The default has only ever given one session name. */
 static bool has_two_session_names(const struct upgrade_record *role)
 {
     static const char default_template[] =

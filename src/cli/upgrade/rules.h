@@ -32,7 +32,9 @@ typedef bool upgrade_detector(const struct upgrade_record *record);
 
 struct upgrade_rule {
     const char *id; /* NULL ends the table */
-    /* The records are certainly affected, and the advice ends that: exit code 3. Otherwise, a notice. */
+    /*
+     * The records are certainly affected until the advice is followed: exit code 3. Otherwise the rule gives a notice.
+     */
     bool needs_action;
     const char *change; /* whole sentences, with `code` as the only markup */
     const char *advice; /* the same; NULL if there is nothing to do */

@@ -30,7 +30,7 @@ static int call_if_set(const json_t *id, holder_fn *fn, void *arg)
     return json_string_length(id) > 0 ? fn(json_string_value(id), arg) : OK;
 }
 
-/* An entity may come more than once. Stops at the first error. */
+/* Calls fn for each entity that the origin names, perhaps more than once. Stops at the first error. */
 static int each_holder(const json_t *origin, holder_fn *fn, void *arg)
 {
     int rc = OK;

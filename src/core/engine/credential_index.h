@@ -44,7 +44,9 @@ int credential_index_delete(struct request *req, struct index_entry entry, const
 struct index_entry credential_index_stored_entry(struct request *req, const struct mount *mount, const char *path);
 int credential_index_put_stored(struct request *req, const struct mount *mount, const char *path,
                                 const json_t *record) MUST_CHECK;
-/* Call it before the record is deleted. */
+/*
+ * Deletes the entries of the credential at this path of the mount, if it is one. Call it before the record is deleted.
+ */
 int credential_index_delete_stored(struct request *req, const struct mount *mount, const char *path) MUST_CHECK;
 
 #endif

@@ -40,10 +40,12 @@ struct credential_store {
     int (*find)(struct request *req, const char *secret, const char **ret_name);
     /* Optional: finds the record of a certificate that the mount has issued. ERR_NOTFOUND sets no message. */
     int (*find_certificate)(struct request *req, const X509 *certificate, json_t **ret_record, bool *ret_is_revoked);
-    /* With find_certificate: whether somebody has revoked it here. One that only ended with its token does not count.
+    /*
+     * With find_certificate: whether somebody has revoked the certificate at this mount. A certificate that only ended
+     * with its token does not count.
      */
     int (*has_revoked)(struct request *req, X509 *certificate, bool *ret_has);
-    /* With find_certificate: whether the mount has the private key that signed it. */
+    /* With find_certificate: whether the mount has the private key that signed the certificate. */
     int (*has_signed)(struct request *req, X509 *certificate, bool *ret_has);
     /* Optional: calls reply_warn_in_header() if credentials would still work once the mount is disabled. */
     int (*unmount_warnings)(struct request *req);
@@ -67,7 +69,9 @@ int credential_check_certificate(struct request *req, const X509 *certificate, c
  */
 struct stack_st_X509;
 int credential_check_chain(struct request *req, const struct stack_st_X509 *chain) MUST_CHECK;
-/* In req->auth.internal: that chain as a list in base64, which is checked again if the login waits for a second factor.
+/*
+ * The member of req->auth.internal that has the client's chain, as a list in base64. The chain is checked again if the
+ * login waits for a second factor.
  */
 #define LOGIN_CHAIN "certificate_chain"
 int credential_check_login_chain(struct request *req, const json_t *chain) MUST_CHECK;

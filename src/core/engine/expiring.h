@@ -32,7 +32,7 @@ struct expiring_item {
     const char *name;  /* for people, such as a common name; NULL: the ID */
     int64_t issued_s;  /* 0 if unknown; a lease then has its own */
     int64_t expires_s; /* INT64_MAX: never, but it replaces the earlier items of its series */
-    /* Of the items of a source that have the same series, only the one that was issued last counts. NULL: all count. */
+    /* Within a source, only the newest item of each series counts. NULL: the item is in no series. */
     const char *series;
     const char *lease_id; /* of a stored credential that is revoked with a lease; or NULL */
     const char *advice;   /* what to do, as a sentence; NULL: the kind's usual one */

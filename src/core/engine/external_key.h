@@ -22,7 +22,7 @@ enum signature_purpose {
     PURPOSE_CERTIFICATE,
     PURPOSE_CRL,
     PURPOSE_KNOWN_STATUS, /* of one certificate that the mount has stored */
-    PURPOSE_OTHER_STATUS, /* of whatever a client makes up */
+    PURPOSE_OTHER_STATUS, /* of any other serial number, which a client may have made up */
 };
 
 /* Fetches the public key at the first contact. The caller frees it. */

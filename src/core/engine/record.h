@@ -19,12 +19,12 @@ struct record_kind {
     const char *built_in;       /* the name of a record that always exists; or NULL */
     const char *built_in_value; /* that record as JSON, until it is written */
 
-    const struct field *fields; /* needed to write or show it */
+    const struct field *fields; /* needed to write or show a record */
     unsigned field_flags;       /* of enum field_flag: those that all its fields have */
     bool replaces;              /* a write resets what it leaves out; otherwise that stays */
     bool always_exists;         /* with `path`: a read shows the defaults until it is written */
     bool is_echoed;             /* a write responds as a read does, instead of with 204 */
-    const char *missing;        /* the message of a 400 for patching one that does not exist; NULL: 404 */
+    const char *missing;        /* the message of a 400 for patching a missing record; NULL: 404 */
 
     /* These are optional. `stored` is the record before the write, or NULL. */
 
@@ -58,7 +58,7 @@ void record_add_defaults(const struct record_kind *kind, json_t *record);
 const char *record_name(const struct request *req, const struct record_kind *kind);
 /* Whether the field is the capture with the record's name. */
 bool record_is_named_by(const struct record_kind *kind, const char *field);
-/* The request's fields over the stored record, which may be NULL, over the defaults. Owned by the request. */
+/* Merges the defaults, then the stored record (or NULL), then the request's fields. Owned by the request. */
 json_t *record_merge(struct request *req, const struct record_kind *kind, const json_t *stored, bool replaces);
 /* Merges, checks, saves and responds. */
 int record_write(struct request *req, const struct record_kind *kind, const json_t *stored, bool replaces) MUST_CHECK;

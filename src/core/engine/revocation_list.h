@@ -14,7 +14,7 @@ struct revocation_list {
     int (*is_in_use)(struct request *req, bool *ret_is_in_use);
     /* Before a restore, on the state that is being replaced: adds a member to `entries` for all that must survive. */
     int (*save)(struct request *req, json_t *entries);
-    /* After it, for each of these members, if the snapshot has the mount. It may be repeated. */
+    /* After a restore: puts one saved member back, if the snapshot has the mount. The call may be repeated. */
     int (*restore)(struct request *req, const char *name, const json_t *entry);
 };
 

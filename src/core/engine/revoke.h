@@ -85,7 +85,7 @@ struct revoke_result {
     int64_t until_s;           /* see the outcomes; with REVOKE_FAILED, when the credential expires by itself, or 0 */
     bool is_open_ended;        /* with REVOKE_SURVIVES: until_s ends only the lease, and not the credential */
     int64_t again_s;           /* see the outcomes */
-    int64_t refused_until_s;   /* lease_search_by_name() finds it until then, also if its lease is removed; or 0 */
+    int64_t refused_until_s;   /* lease_search_by_name() finds the lease until then, even if it is removed; or 0 */
     json_t *data;              /* a new reference that replaces the lease's data, with any outcome; or NULL */
     enum revoke_access access; /* with REVOKE_NEEDS_CLEANUP, and when clean_up() fails */
     const char *what;          /* "the AWS session", "open sessions at db2:3306"; NULL: "the credential" */

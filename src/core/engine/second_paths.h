@@ -19,7 +19,7 @@ bool route_is_second_path(const struct route *routes, const struct route *second
 /* Finds the rows whose job `second` can do, and returns how many there are. */
 size_t route_first_paths(const struct route *routes, const struct route *second,
                          const struct route *ret_rows[FIRST_PATHS_MAX]);
-/* Whether a name in its path may be the alias "default", which has several spellings. */
+/* Whether a name in the route's path may be the alias "default", which has several spellings. */
 bool route_takes_alias(const struct route *route);
 /* Whether another path may lead to the same thing. Much cheaper than finding it. */
 bool route_has_other_paths(const struct route *routes, const struct route *route);

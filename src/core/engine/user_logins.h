@@ -17,7 +17,7 @@ int user_end_other_logins(struct request *req, const char *name) MUST_CHECK;
  * ret_entity_id: the entity that has lost the alias, or NULL.
  */
 int user_retire(struct request *req, const char *name, const char **ret_entity_id) MUST_CHECK;
-/* Whether that entity is revoked or disabled now. */
+/* Whether an entity that user_retire() has named is revoked or disabled now. */
 int user_is_blocked(struct request *req, const char *entity_id, bool *ret_is_blocked) MUST_CHECK;
 
 #endif

@@ -6,7 +6,9 @@
 #include "core/records/approval/approval.h"
 #include "core/records/policy/policy.h"
 
-/* For a verdict that is not `allowed`. OK only if the step `hold` has been given its factors, and so stops the request.
+/*
+ * Handles a verdict that is not `allowed`. Returns OK only if it has passed the factors to the step `hold`, which then
+ * stops the request.
  */
 int hold_or_deny(struct request *req, const struct acl *acl, const char *path, struct acl_verdict verdict) MUST_CHECK;
 /* Before a request restarts: drops what its last run has found, unless it is executing an approved request. */

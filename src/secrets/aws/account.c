@@ -164,7 +164,10 @@ int aws_client_in_account(struct request *req, const char *account, struct aws_c
     return fail(req, ERR_INVALID, "it belongs to the account %s, and config/root leads to another", account);
 }
 
-/* Whether the client's own key says, or a former configuration suggests, that it is in another account. */
+/*
+ * Whether the client may be in another account than `account`, judged by its access key or, if that does not tell, by
+ * whether the mount has former configurations.
+ */
 static bool may_be_elsewhere(struct request *req, struct aws_client *client, const json_t *formers, const char *account)
 {
     const char *its = aws_account_of_key(req, aws_client_access_key(client));

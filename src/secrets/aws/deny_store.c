@@ -42,7 +42,7 @@ struct book {
     json_t *record, *waiting, *policies;
     const char *key; /* the session that the caller wants denied */
     json_t *deny;
-    const char *command; /* that revokes it */
+    const char *command; /* the ID of the command that revokes the session */
     bool was_denied;
     bool is_repeat; /* see aws_deny_session() */
     int (*job)(struct request *req, struct book *book);

@@ -18,7 +18,10 @@
 #include "core/engine/record.h"
 #include "secrets/aws/aws_private.h"
 
-/* The user's own key tells best. A lease with neither that nor an account is older than any change of account. */
+/*
+ * The user's access key ID is the best evidence of its account. A lease with neither a key nor an account is older than
+ * any change of account.
+ */
 static int open_client(struct request *req, const json_t *data, struct aws_client **ret_client)
 {
     const char *account = aws_account_of_key(req, json_str(data, "key", ""));

@@ -200,7 +200,7 @@ void accounts_read_back(const struct database *database, json_t *accounts)
     lease_add_data(database->req, "accounts", json_incref(accounts));
 }
 
-/* An account that Coffer could look up was absent before the lease, since the name would not have been chosen else. */
+/* An account that Coffer could look up was absent before the lease: otherwise Coffer would have chosen another name. */
 struct sql_user accounts_get(const json_t *accounts, size_t i)
 {
     const json_t *first = json_array_get(accounts, 0), *account = json_array_get(accounts, i);

@@ -87,7 +87,10 @@ int builtin_recheck_sessions(struct database *database, const json_t *doubts, in
     return OK;
 }
 
-/* Also at other nodes, and as the user itself if Coffer's login is refused. is_locked: see nodes_end_sessions(). */
+/*
+ * Ends the account's sessions here and at other nodes, as the user itself if Coffer's login is refused. For is_locked,
+ * see nodes_end_sessions().
+ */
 static int end_all_sessions(struct database *database, const struct sql_user *account, bool is_locked, struct err *err)
 {
     int rc = end_sessions(database, account, err);
@@ -136,7 +139,7 @@ static int check_primary(struct database *database, const struct leased_user *us
 
 /* ---- Accounts and sessions that remain ---- */
 
-/* For an account that was dropped, or never existed. */
+/* Ends the sessions of an account that was dropped, or never existed. */
 static int settle_sessions(struct database *database, const struct sql_user *account, struct err *err)
 {
     return end_all_sessions(database, account, false, err);
@@ -153,7 +156,10 @@ static int keep_account(struct database *database, const struct sql_user *accoun
     return OK;
 }
 
-/* Sessions on replicas that Coffer does not know then lose their access too. The lock holds even if this is refused. */
+/*
+ * Takes away the account's privileges, so that its sessions on unknown replicas lose their access too. A refusal is no
+ * failure, since the lock still holds.
+ */
 static int strip_account(struct database *database, const struct sql_user *account, struct err *err)
 {
     if (database->sql->strip_user == NULL || account->keeps_sessions || !account->may_lock)

@@ -260,7 +260,10 @@ static void add_visit(struct sweep *sweep, const json_t *node, const char *refus
         err_set(&visit->failure, ERR_DENIED, "%s", refusal);
 }
 
-/* This server gets a visit only after a refusal. */
+/*
+ * Plans a visit to each other node. The configured server gets one only if it has refused Coffer's own login the right
+ * to end sessions.
+ */
 static int plan_visits(struct sweep *sweep, bool lists_nodes, const char *refusal, struct err *err)
 {
     struct database *database = sweep->database;
@@ -309,7 +312,9 @@ static void report(const struct sweep *sweep)
     survivors_note(sweep->database, sweep->user.name, survivor.what != NULL ? &survivor : NULL);
 }
 
-/* A name is dealt with once. Only if that has failed, its account at another host gets a try, as it may admit Coffer.
+/*
+ * The nodes are visited once for each user name. If that has left a survivor, the user's account at another host gets a
+ * try, since it may admit Coffer.
  */
 static bool is_due(struct database *database, const struct sql_user *user, bool is_locked)
 {

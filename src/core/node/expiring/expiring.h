@@ -13,7 +13,7 @@
 
 /* ---- kinds.c: the rules that all sources share ---- */
 
-/* What follows if an item was issued for EXPIRING_SHORT_LIVED_S or less. */
+/* How a kind treats items that were issued for EXPIRING_SHORT_LIVED_S or less. */
 enum if_short_lived { SHORT_LIVED_COUNTS, SHORT_LIVED_NO_FINDING, SHORT_LIVED_ONCE_EXPIRED, SHORT_LIVED_IGNORED };
 
 struct expiring_rules {
@@ -27,7 +27,7 @@ struct expiring_rules {
 };
 extern const struct expiring_rules expiring_kinds[N_EXPIRING_KINDS];
 
-/* From when on an item is a finding. */
+/* Returns the time at which an item with this lifetime becomes a finding. */
 int64_t expiring_finding_from_s(int64_t issued_s, int64_t expires_s);
 
 /* ---- Items ---- */
@@ -57,7 +57,7 @@ struct expiring_visitor {
     void (*item)(void *arg, struct expiring_entry *entry); /* of the last source; takes over a reference */
     void *arg;
 };
-/* Waits for a moment at most, so that the index has the changes that were committed before the call. */
+/* Waits until the index has the changes that were committed before the call, but for less than a second. */
 void expiring_catch_up(struct core *core);
 /* Visits a namespace's items that expire by until_s. Returns false if the index may lack some of its sources. */
 bool expiring_visit(struct core *core, const char *namespace_id, int64_t until_s,
@@ -74,13 +74,13 @@ struct expiring_summary {
     struct expiring_due due[N_EXPIRING_KINDS]; /* the items that are findings */
     int64_t incomplete_since_ms;               /* steady clock; 0 if all sources have been scanned */
 };
-/* The caller releases `earliest`. */
+/* Returns the index's latest summary. The caller releases its `earliest`. */
 struct expiring_summary expiring_summary(struct core *core);
 
 /* ---- For the lifecycle thread ---- */
 
 void expiring_activate(struct core *core, uint64_t epoch);
-/* Waits for the index's thread, and wipes the index. Fine if it is not active. */
+/* Waits for the index's thread, and wipes the index. Does nothing if the index is not active. */
 void expiring_deactivate(struct core *core);
 
 #endif

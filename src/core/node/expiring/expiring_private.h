@@ -52,7 +52,7 @@ struct table {
     unsigned generation;      /* of the latest scan */
     bool is_complete;         /* a scan has finished */
     /* From expiring_table_settle(): */
-    int64_t settle_s; /* when it is due again; 0 after a change */
+    int64_t settle_s; /* when the table must be settled again; 0 after a change */
     int64_t earliest_s;
     struct expiring_due due;
 };
@@ -71,12 +71,12 @@ struct source {
     char *key;                            /* core/engine/expiring_notice.h */
     const struct expiring_source *engine; /* NULL for the core's own sources */
     char *mount_uuid, *mount_path;        /* "" without a mount */
-    char *settings;                       /* those of its mount that its items depend on */
-    const char *unreadable;               /* why it is not covered at all; or NULL */
+    char *settings;                       /* the mount's settings that the items depend on */
+    const char *unreadable;               /* why the whole source is not covered; or NULL */
     struct table table;
     json_t *damaged; /* the names of the records that cannot be read, as an object */
-    json_t *changed; /* the same for those to describe again */
-    bool is_listed;  /* only while its namespace's sources are listed */
+    json_t *changed; /* the names of the records to describe again, as an object */
+    bool is_listed;  /* a mark, set only while the namespace's sources are being listed */
 
     bool wants_scan, wants_announcing; /* for the next scan */
     json_t *scanned;                   /* the name that the running scan has reached; NULL if none runs */
@@ -102,7 +102,7 @@ struct expiring_index {
     pthread_mutex_t *mutex;
     LIST_HEAD(, indexed_namespace) namespaces;
     void *by_id;
-    json_t *realms;  /* those that were unsealed when all namespaces were listed; NULL: that is due */
+    json_t *realms;  /* the realms that were unsealed at the last listing of all namespaces; NULL: list again */
     bool is_changed; /* since the last summary */
 };
 
@@ -131,14 +131,14 @@ int describe_record(struct request *req, const struct source *source, const char
 bool source_has_work(const struct source *source);
 /* Describes a page of the changed records, and a page of the scan. */
 void source_work(struct expiring_index *index, const struct indexed_namespace *namespace, struct source *source);
-/* The time to go on after an error. */
+/* Logs an unexpected error, and returns when to retry, by the steady clock. */
 int64_t index_retry_ms(const struct expiring_index *index, int rc, const struct err *err);
 
 /* ---- summary.c ---- */
 
 /* Settles the tables that have changed, or whose time has come. */
 void index_settle(struct expiring_index *index);
-/* `earliest` is a new reference. incomplete_since_ms is the present time, or 0. */
+/* Builds a summary. Its `earliest` is a new reference, and its incomplete_since_ms is the present time or 0. */
 struct expiring_summary index_summarize(const struct expiring_index *index);
 
 #endif

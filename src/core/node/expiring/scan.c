@@ -46,7 +46,7 @@ static bool is_event_due(const struct page *page, const struct expiring_item *te
     return is_new && due_s <= now_s && now_s < term->expires_s;
 }
 
-/* rc: of describing the record. */
+/* `rc` is the result of describing the record. */
 static int announce_if_due(struct request *req, struct page *page, const char *name, int rc,
                            const struct description *description)
 {
@@ -93,7 +93,9 @@ static void store_result(struct request *req, const struct page *page, const cha
     pthread_mutex_unlock(page->index->mutex);
 }
 
-/* Any other error is taken for one of the record, so that it cannot hold up the rest of the source. */
+/*
+ * Whether an error is temporary. Any other is blamed on the record, so that it cannot hold up the rest of the source.
+ */
 static bool is_passing(int rc)
 {
     return rc == ERR_IO || rc == ERR_UNAVAILABLE || rc == ERR_BUSY || rc == ERR_NOTLEADER || rc == ERR_TIMEOUT ||

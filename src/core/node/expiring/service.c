@@ -18,7 +18,7 @@
 #define IDLE_MS_MIN 1000
 #define IDLE_MS_MAX 5000
 #define IDLE_FACTOR 50
-#define ROUND_MS    200 /* after which it sums up, even if work is left */
+#define ROUND_MS    200 /* a round then updates the summary, even if work is left */
 #define CATCH_UP_MS 600
 #define NICENESS    10
 #define NOTICES_MAX (16u << 20) /* bytes; beyond that, everything is scanned again */

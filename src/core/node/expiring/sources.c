@@ -208,7 +208,7 @@ static int outdate_registered(struct request *req, void *arg)
     return rc;
 }
 
-/* Those of realms are listed again, which drops the ones that are sealed now. */
+/* The namespaces of realms have their sources listed again, which drops the namespaces that are sealed now. */
 void index_find_namespaces(struct expiring_index *index)
 {
     json_t *registries = realm_open_dirs(index->core, REGISTRY);

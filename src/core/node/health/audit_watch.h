@@ -24,9 +24,9 @@ void audit_watch_note_reload(struct core *core);
 
 /* Each member is a new array of the devices' paths. */
 struct audit_troubles {
-    json_t *failing;   /* they do not take this node's entries */
-    json_t *unapplied; /* this node has tried in vain to apply their stanzas */
-    json_t *differing; /* this standby would enable, change or disable them */
+    json_t *failing;   /* the devices that do not take this node's entries */
+    json_t *unapplied; /* those whose stanzas this node has failed to apply */
+    json_t *differing; /* those that this standby would enable, change or disable */
 };
 struct audit_troubles audit_watch_troubles(struct core *core);
 /* The reasons why devices are failing or unapplied, by path. A new reference. */

@@ -173,7 +173,9 @@ struct site_call {
     struct site_message response;
 };
 void site_respond(struct site_call *call, const char *name, json_t *new_value);
-/* The format that a secondary must read. That of a state is too low until this version first writes to it. */
+/*
+ * Returns the format that a secondary must read. A state's own format is too low until this version first writes to it.
+ */
 uint8_t serve_format(struct store_position state);
 int serve_hello(struct site_call *call);
 int serve_activate(struct site_call *call);
@@ -265,7 +267,10 @@ bool contacts_is_due(struct core *core, const json_t *site, const struct contact
 /* ---- problems.c: what would hinder a promotion, as [{kind, message}]. Anybody may read them. ---- */
 
 void problems_add(json_t *problems, const char *kind, const char *fmt, ...) PRINTF_LIKE(3, 4);
-/* Both return a new reference, and neither blocks. */
+/*
+ * These find a secondary's problems, and copy those that another site has sent. Both return a new reference, and
+ * neither blocks.
+ */
 json_t *problems_of_secondary(struct core *core, const struct site_records *records, const struct upstream *upstream);
 json_t *problems_read(const json_t *untrusted);
 /*

@@ -29,7 +29,7 @@ static bool has_list(const struct mount *mount)
 
 /* ---- Saving ---- */
 
-/* Adds to what an earlier restore has left waiting. */
+/* Adds the mount's entries to those that an earlier restore has left waiting. */
 static int save_mount(struct request *req, void *saved)
 {
     json_t *entries = json_object();

@@ -15,12 +15,14 @@
 
 struct core;
 
-/* Between core_pause() and the swap. A mount that cannot be read is logged and left out: a restore may be its repair.
+/*
+ * Saves the lists. Call it between core_pause() and the swap of the states. A mount that cannot be read is logged and
+ * left out, because the restore may be meant to repair it.
  */
 void revocations_save(struct core *core);
-/* When the node becomes active. After an error, it is repeated the next time. */
+/* Writes the saved lists back when the node becomes active. After an error, the next activation tries again. */
 int revocations_restore(struct core *core, uint64_t epoch, struct err *err) MUST_CHECK;
-/* Whether some are saved, and not yet restored. */
+/* Whether any revocations are saved, and not yet restored. */
 bool revocations_are_waiting(struct core *core);
 
 #endif

@@ -52,7 +52,7 @@ struct node {
     bool is_activating;
     int n_pauses;          /* number of core_pause() calls not yet matched by core_resume() */
     bool state_replaced;   /* the state was replaced, and its keyring is not yet checked against the keys in use */
-    bool lacked_seal;      /* the state before that already needed a seal that this node does not have */
+    bool lacked_seal;      /* the replaced state already needed a seal that this node does not have */
     struct expiry *expiry; /* the revocation worker; NULL unless this node is active */
     long (*count_connections)(void *ctx);
     void *count_connections_ctx;

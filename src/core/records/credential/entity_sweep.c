@@ -18,7 +18,7 @@
 
 /* Members of a sweep's entry. */
 #define UNPUBLISHED "unpublished" /* mount UUID → namespace ID: where credential_store.publish() has yet to succeed */
-#define IS_SWEPT    "is_swept"    /* only that is left to do */
+#define IS_SWEPT    "is_swept"    /* all pages are done, and only publishing is left */
 
 #define PUBLISH_AGAIN_S 60
 
@@ -121,7 +121,10 @@ static int find_page(struct request *req, void *arg)
     return json_array_size(step->found) == 0 ? search_page(req, step) : OK;
 }
 
-/* The sweep's random name serves as the command's. Until all nodes read causes, SWEPT_FOR stands for one. */
+/*
+ * The sweep's random name serves as the command's ID. Until all nodes read causes, SWEPT_FOR marks the revocation as
+ * explicit.
+ */
 static int end_lease(struct request *req, const struct step *step, struct lease *lease)
 {
     if (request_format(req) < FORMAT_2_7)
@@ -183,7 +186,7 @@ static int publish_mount(struct request *req, void *arg)
     return rc;
 }
 
-/* What has failed gets an entry of its own, so that the sweeps of other entities do not wait for it. */
+/* Mounts that have failed to publish get a new entry, so that the sweeps of other entities do not wait for them. */
 static int end_sweep(struct request *req, void *arg)
 {
     const struct step *step = arg;

@@ -32,7 +32,7 @@ static int check_login(struct request *req, void *origin)
     return is_renamed ? ERR_NOTFOUND : OK;
 }
 
-/* Any failure counts as no, which only costs an entry. */
+/* Whether the entity still has the origin's login. A failure counts as no, which only costs an index entry. */
 static bool has_login(struct request *req, json_t *origin, json_t *known)
 {
     const char *id = json_str(origin, "entity", "");

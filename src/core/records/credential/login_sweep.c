@@ -143,7 +143,7 @@ static int find_leases(struct request *req, void *arg)
     return OK;
 }
 
-/* In the root namespace, from where the leases of all others can be reached. */
+/* Runs in the root namespace, from where the leases of all other namespaces can be reached. */
 static int end_leases(struct request *req, void *arg)
 {
     const struct sweep *sweep = arg;

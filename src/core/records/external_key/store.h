@@ -23,7 +23,7 @@ struct external_key {
     json_t *config, *record;
 };
 
-/* ERR_NOTFOUND, without a message. */
+/* Loads a config without a key. Returns ERR_NOTFOUND, without a message, if there is none. */
 int external_config_load(struct request *req, const char *name, struct external_key *ret) MUST_CHECK;
 /* Sets key->name and key->record in a loaded config. ERR_NOTFOUND, without a message. */
 int external_key_load(struct request *req, const char *name, struct external_key *key) MUST_CHECK;

@@ -15,7 +15,7 @@
 struct login_alias login_alias_read(const json_t *record);
 /* Call it after the record's "meta" is set. */
 void login_alias_write(struct login_alias login, json_t *record);
-/* Appends it to a cache key. */
+/* Appends the login's alias to a cache key. */
 void login_alias_put_key(struct login_alias login, struct buf *key);
 
 #endif

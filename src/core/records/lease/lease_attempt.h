@@ -20,7 +20,7 @@ struct attempt {
     uint64_t epoch;
     const char *id;
     const struct due *due;          /* the worker's job; NULL if a client waits for the attempt */
-    struct revoke_command *command; /* that client's; NULL for the worker */
+    struct revoke_command *command; /* the waiting client's command; NULL for the worker */
     bool is_forced;                 /* the lease is removed whatever the engine reports */
     bool may_clean_up;
 

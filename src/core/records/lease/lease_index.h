@@ -14,14 +14,16 @@
 #include "core/engine/credential_index.h"
 #include "core/records/types/lease.h"
 
-/* Stands for a name in paths, since that may have slashes, and be of any length. Owned by the request. */
+/*
+ * Returns the hash that stands for a name in paths, since a name may have slashes and any length. Owned by the request.
+ */
 const char *lease_index_name_hash(struct request *req, const char *name);
 /* The directory of the leases with this name, below the one that a realm's namespaces share. Owned by the request. */
 const char *lease_index_name_dir(struct request *req, const char *name);
 struct index_entry lease_index_entry(struct request *req, const struct lease *lease);
 
 int lease_index_put_holders(struct request *req, const struct lease *lease) MUST_CHECK;
-/* Call it before the record is stored, which it changes. Adds the names that the record does not list yet. */
+/* Indexes the names that the lease's record does not list yet, and adds them to the record. Store it afterwards. */
 int lease_index_put_names(struct request *req, const struct lease *lease) MUST_CHECK;
 /* Writes all entries of an existing lease, and its record if that must change. */
 int lease_index_backfill(struct request *req, const struct lease *lease) MUST_CHECK;

@@ -63,7 +63,7 @@ void revoke_command_add_note(struct revoke_command *command, const char *text)
 
 /* ---- Warning ---- */
 
-/* A remedy that holds for the next one too is said only there. */
+/* Describes a live credential. Its remedy is left out if the next credential has the same one. */
 static const char *alive_text(struct arena *arena, const json_t *alive, size_t i)
 {
     const json_t *remains = json_array_get(alive, i);
@@ -94,7 +94,10 @@ static void warn(struct request *req, const char *text)
         reply_warn_in_header(req, "%s", text);
 }
 
-/* Only a survivor has a reason. An explicit revocation would not end it either. */
+/*
+ * Whether an explicit revocation would end any of the live credentials. A spared credential has no "why"; a survivor
+ * has one, and would survive again.
+ */
 static bool has_spared(const struct revoke_command *command)
 {
     for (size_t i = 0; i < json_array_size(command->alive); i++)

@@ -21,9 +21,9 @@
  */
 int token_links_write(struct core *core, uint64_t epoch, const json_t *hashes, const char *command,
                       struct err *err) MUST_CHECK;
-/* False once the lease stays only for a later call about a credential that is dead. */
+/* Whether the lease still needs its links: not once its credential is dead, and it only waits for a later call. */
 bool token_link_is_needed(const struct lease *lease);
-/* Store or remove the lease afterwards. */
+/* Deletes a lease's links, and their list in its record. Store or remove the lease afterwards. */
 int token_links_delete(struct request *req, const struct lease *lease) MUST_CHECK;
 /* Whether a link's value leads into a namespace that is sealed, and not deleted. */
 bool token_link_is_sealed(struct request *req, const json_t *link);

@@ -16,7 +16,7 @@
 
 #define TOKENS_MAX 50 /* that are read for one entity */
 
-/* A reading of a mount's records. */
+/* A search for policies in one policy_source of a mount. */
 struct search {
     const struct mount *mount;
     const struct policy_source *source;

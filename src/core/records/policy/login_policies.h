@@ -5,7 +5,7 @@
 
 #include "core/engine/request.h"
 
-/* Sets, for each group that req->mount itself maps to policies: its name → those policies. */
+/* Adds each group that req->mount itself maps to policies to the object `groups`, with those policies as its value. */
 int login_policies_of_groups(struct request *req, json_t *groups) MUST_CHECK;
 /*
  * Appends the policies that a login with any alias of the entity can get: those of every role that is not for another

@@ -88,7 +88,10 @@ static bool has_name_behind_plus(const struct rule_pattern *pattern)
     return pattern->kind == RULE_SEGMENTS && rest[strspn(rest, "+/")] != '\0';
 }
 
-/* What the rule adds has no effect. If that is only a way to read, the rule is still meant to stop writes. */
+/*
+ * Capabilities that the rule has beyond the grant's have no effect. If they only allow reading, the rule is still meant
+ * to stop writes.
+ */
 unsigned inner_rule_takes(const struct acl_rule *rule, const struct acl_rule *grant)
 {
     const unsigned writes = CAP_CREATE | CAP_UPDATE | CAP_PATCH | CAP_DELETE;

@@ -8,7 +8,7 @@
 
 /* What one rule says of a job. Its control group counts if it holds for the capability. */
 struct acl_verdict verdict_of(const struct acl_rule *rule, unsigned job, unsigned capability);
-/* Whether it allows without approval. */
+/* Whether the verdict allows the request without any approval. */
 bool verdict_is_free(const struct acl_verdict *verdict);
 /* Makes `verdict` as strict as `other`, which is about the capability `controlled`. */
 void verdict_restrict(const struct inquiry *inquiry, struct acl_verdict other, unsigned controlled,

@@ -112,7 +112,10 @@ static bool is_for_listing(const struct comparison *comparison, const struct acl
            str_starts_with(path, rule->pattern.text) && path[rule->pattern.len] == '/';
 }
 
-/* It is carved out of the request's grant. Or out of another grant of its policy, and then it must spell out more. */
+/*
+ * Whether the rule is carved out of the request's grant, or out of another grant of the same policy. In the latter case
+ * it must spell out more of the name.
+ */
 static bool is_own_exception(const struct acl_rule *rule, void *arg)
 {
     struct comparison *comparison = arg;
@@ -213,7 +216,7 @@ static void compare_at_names_of(const struct comparison *comparison, const struc
     compare_at(*comparison, sample_overlap(arena, sample_of_rule(arena, &pattern), place->path), verdict);
 }
 
-/* Each rule in turn gives the names. */
+/* The request lacks a name, so this tries the names of each rule in turn. */
 static void compare_at_any_name(const struct comparison *comparison, struct acl_verdict *verdict)
 {
     const struct acl *acl = comparison->first.acl;
@@ -249,7 +252,7 @@ static bool has_all_names(const struct route *route, const char *below, const st
     return true;
 }
 
-/* A name from elsewhere counts only if a path could have it too. */
+/* A name from outside the path counts only if the route's path could contain it too. */
 static struct route_names names_for(const struct inquiry *inquiry, const struct route *route)
 {
     struct route_names own = names_of(inquiry), all = own;

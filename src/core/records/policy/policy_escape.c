@@ -273,7 +273,10 @@ static bool is_open(const char *sample)
     return sample[0] != '\0' && sample[strlen(sample) - 1] == '*';
 }
 
-/* Also as a folder. Below a prefix, at every depth: rules with '+' may win at some depths and not at others. */
+/*
+ * Checks the path that two rules share, also as a folder. Below a prefix it checks every depth, because rules with '+'
+ * may win at some depths and not at others.
+ */
 static int check_overlap(struct search *search, const char *a, const char *b)
 {
     const char *overlap = sample_overlap(&search->arena, a, b);

@@ -127,7 +127,9 @@ static bool is_inside_a_guard(struct linter *linter, const struct acl_rule *rule
     return false;
 }
 
-/* Only a rule with '+' can lose against one that it lies wholly inside. If it only narrows that one, it holds anyway.
+/*
+ * Only a rule with '+' can lose against a rule that contains it. There is no warning if it only narrows the winner,
+ * because it then holds anyway.
  */
 static void check_outranked(struct linter *linter, const struct acl_rule *rule)
 {

@@ -20,7 +20,7 @@ static void add_origin(json_t *origins, const json_t *policies, enum principal_k
                 list, json_pack("{s:s, s:s, s:s*}", "type", principal_kind_name(kind), "name", name, "via", via));
 }
 
-/* The group, and those above it. */
+/* Adds the policies of the group and of its ancestors to `origins`. */
 static int add_groups(struct request *page, const char *id, json_t *origins)
 {
     json_t *member = json_pack("{s:s, s:[s]}", "id", id, "groups", id), *groups = NULL, *group;

@@ -14,21 +14,21 @@ struct area {
     enum operation operation;
     const char *namespace_path;
     const struct acl_place *mount;
-    bool is_second_path;       /* nobody asked about it, but it does the job of another area */
+    bool is_second_path;       /* the question does not name this area, but it does the job of another */
     bool is_unrouted;          /* its endpoints are unknown, so only the policies count */
     bool may_fold;             /* some route takes names in lower case */
-    struct area_route *routes; /* those in the region; policy_scope_private.h */
+    struct area_route *routes; /* the routes in the region; policy_scope_private.h */
     struct area *next;
 };
 
 struct scope {
-    struct request *req; /* owns all of it; paths are shown relative to its namespace */
+    struct request *req; /* owns the whole scope; paths are shown relative to its namespace */
     unsigned operations; /* a bit for each enum operation */
     json_t *unknown;     /* gets a sentence for each thing that the areas leave out */
     /* These begin as zero: */
     struct area *areas;
     size_t n_areas;
-    json_t *heads; /* as keys: how the paths begin on which a decision in the scope can depend */
+    json_t *heads; /* as keys: the prefixes of the paths on which a decision in the scope can depend */
 };
 
 /*

@@ -7,8 +7,8 @@
 
 /* The answer about one path. */
 struct finding {
-    json_t *access;    /* a new reference: how it is allowed, with any "approval" and "condition"; NULL if it is not */
-    bool has_endpoint; /* without one, it only helps to name the paths around it in fewer words */
+    json_t *access;    /* a new reference: how the path is allowed, with any "approval" and "condition"; or NULL */
+    bool has_endpoint; /* a path without an endpoint only helps to name the paths around it in fewer words */
 };
 
 /* Results, by all that they depend on. Two ACLs get the same one if they differ only outside its scope. */

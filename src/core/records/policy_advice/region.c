@@ -103,7 +103,10 @@ static char *put_segment(char *to, struct segment segment)
     return mempcpy(to, segment.text, (size_t)(segment.end - segment.text));
 }
 
-/* Appends the start of `a` and the end of `b`, around their first wildcards, if both contain that. */
+/*
+ * Joins `a` up to its first wildcard with `b` from its first wildcard on. Returns NULL unless both segments contain the
+ * result.
+ */
 static char *put_spliced(char *to, struct segment a, struct segment b)
 {
     const char *in_a = memchr(a.text, ANY, (size_t)(a.end - a.text));

@@ -21,7 +21,10 @@ const char *region_of_glob(struct arena *arena, const char *glob);
 const char *region_of_route(struct arena *arena, const struct acl_place *mount, const struct route *route);
 
 bool region_contains(const char *outer, const char *inner);
-/* What both have, or NULL. Either may be NULL. Of two segments with inner wildcards, it may be only a part. */
+/*
+ * Returns the paths that both regions have, or NULL. Either may be NULL. If two segments both have inner wildcards, the
+ * result may be only a part of the intersection.
+ */
 const char *region_intersect(struct arena *arena, const char *a, const char *b);
 
 /* Some paths of one route. */

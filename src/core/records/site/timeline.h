@@ -10,7 +10,7 @@
 
 #include "core/engine/timeline.h"
 
-/* These begin a new one: in a transaction, in the last entry of a restore, and in the entry of a promotion. */
+/* These begin a new timeline: in a transaction, in the last entry of a restore, and in the entry of a promotion. */
 int timeline_begin(struct request *req) MUST_CHECK;
 void timeline_begin_at_restore(struct buf *entry);
 void timeline_begin_at_promotion(struct buf *entry);

@@ -17,7 +17,7 @@ static const char *progress_path(struct request *req)
     return arena_join(&req->arena, namespace_common_of(req, namespace_suffix(req)), INDEX_PROGRESS, NULL);
 }
 
-/* Sets *ret_value to NULL if there is no record. A damaged one counts as none, so that the walk answers. */
+/* Sets *ret_value to NULL if there is no record. A damaged record counts as none, so that searches still work. */
 static int read_record(struct request *req, const char *path, json_t **ret_value)
 {
     *ret_value = NULL;

@@ -32,7 +32,7 @@ struct batch_keys {
     const json_t *bindings; /* owned by the request; or NULL */
 };
 
-/* Index 0 is for new tokens. The last one, at json_array_size(keys->bindings), is "". */
+/* Returns a binding. Index 0 is for new tokens. The last one, at json_array_size(keys->bindings), is "". */
 const char *batch_keys_binding(const struct batch_keys *keys, size_t index);
 
 /*

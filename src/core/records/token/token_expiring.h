@@ -10,7 +10,7 @@
 #include "core/engine/expiring_notice.h"
 #include "core/records/namespace/namespace.h"
 
-/* Whether somebody created it, and it was issued or last renewed for more than a week. */
+/* True for a token that does not come from a login, and was issued or last renewed for more than a week. */
 static inline bool token_is_followed(const json_t *record)
 {
     return MAX(json_int(record, "creation_ttl", 0), json_int(record, "renewed_ttl", 0)) > EXPIRING_SHORT_LIVED_S &&

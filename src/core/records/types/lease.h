@@ -56,7 +56,7 @@ static inline bool lease_has_ended(const struct lease *lease)
     return lease->state >= LEASE_REVOKING;
 }
 
-/* Whether it only waits for a certain time. It then counts in no quota, and holds nothing up. */
+/* Whether the lease only waits for a certain time. It then counts in no quota, and holds nothing up. */
 static inline bool lease_is_dormant(const struct lease *lease)
 {
     return lease->state >= LEASE_DENIED && lease->state <= LEASE_SURVIVING;
