@@ -56,9 +56,11 @@ static const char *approvers_note(struct arena *arena, const struct log_entry *e
 {
     json_t *approvers = *entry->approval.unwrap_id != '\0' ? log_span_parse(entry->approval.approvers) : NULL;
     const char *names = "";
-    for (size_t i = 0; i < json_array_size(approvers); i++)
-        names = arena_join(arena, names, i > 0 ? ", " : "", json_str(json_array_get(approvers, i), "entity_name", ""),
-                           NULL);
+    for (size_t i = 0; i < json_array_size(approvers); i++) {
+        const json_t *approver = json_array_get(approvers, i);
+        const char *name = json_str(approver, "person_name", json_str(approver, "entity_name", ""));
+        names = arena_join(arena, names, i > 0 ? ", " : "", name, NULL);
+    }
     json_decref(approvers);
     return *names != '\0' ? arena_printf(arena, "  (approved by %s)", names) : "";
 }
