@@ -12,7 +12,7 @@ const NONE = "No credential matches. Revoked and expired ones are not listed. St
 const CONSEQUENCES = {
   lease: REVOKING,
   token: "Its child tokens end too, and so do the credentials that any of them obtained. Credentials marked \"outlives its login\", certificates without a lease, "
-    + "secret IDs and orphan tokens keep working: they are listed with everything that its holder has.",
+    + "secret IDs and orphan tokens keep working.",
   secret_id: "Tokens from earlier logins keep working.",
 };
 

@@ -90,7 +90,7 @@ def test_leases_of_version_2_1_are_found_and_revoked(nodes: Any, iam: StrictIam,
     for value in (dev.keys[0], iam.live_keys()[dev.keys[0]], *dev.users):
         assert run("lease", "find", "-field=entity_id", value) == dev.entity_id
     assert "not recorded" in run("lease", "find", batch.keys[0])
-    assert re.search(rf"userpass-dev2 +{other.keys[0]}", run("lease", "list", "-holders", "aws", token=team.admin.token))
+    assert re.search(rf"\bdev2 +{other.keys[0]}", run("lease", "list", "-holders", "aws", token=team.admin.token))
     admin = production.at_standby(team.admin)
     assert len(admin.list("sys/leases/lookup/", detailed="true", credential=other.keys[0]).data["leases"]) == 1
 

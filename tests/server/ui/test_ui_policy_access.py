@@ -46,7 +46,7 @@ def test_a_secret_leads_to_its_readers_and_a_policy_to_its_holders(site: Node, t
 def test_a_refusal_of_somebody_else_is_explained(site: Node, tab: Browser, reviewer: str) -> None:
     log_in(site, tab, reviewer, "#/policies")
     tab.press("Check access")
-    tab.fill(path="secret/data/prod/db", subject="An entity, by name", which="ann")
+    tab.fill(path="secret/data/prod/db", subject="A person, by name", which="ann")
     tab.press("Check")
     tab.sees("overridden")
     assert "no-prod" in tab.text()
