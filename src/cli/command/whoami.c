@@ -26,9 +26,9 @@ static json_t *all_policies(const json_t *token)
 static const char *name_of(struct cli *cli, const json_t *token)
 {
     const json_t *meta = json_map_at(token, "meta");
-    const char *name = json_str(token, "person_name", json_str(token, "display_name", "")),
+    const char *name = json_str(token, "display_name", ""),
                *role = json_str(meta, "role_name", json_str(meta, "role", ""));
-    return strstr(name, role) == NULL ? cli_printf(cli, "%s (role %s)", name, role) : name;
+    return *role != '\0' ? cli_printf(cli, "%s (role %s)", name, role) : name;
 }
 
 static const char *time_left(struct cli *cli, const json_t *token)
@@ -43,10 +43,11 @@ static const char *time_left(struct cli *cli, const json_t *token)
 static json_t *describe_token(struct cli *cli, const json_t *token)
 {
     const char *source = env_get("TOKEN") != NULL ? cli_env_name(cli, "TOKEN") : "coffer login";
-    return json_pack("{s:s, s:s, s:s, s:s, s:o, s:s, s:s, s:s}", "name", name_of(cli, token), "address",
-                     api_address(cli), "namespace", json_str(token, "namespace_path", "root"), "login_path",
-                     json_str(token, "path", ""), "policies", all_policies(token), "entity_id",
-                     json_str(token, "entity_id", ""), "expires_in", time_left(cli, token), "token_from", source);
+    return json_pack("{s:s*, s:s, s:s, s:s, s:s, s:o, s:s, s:s, s:s}", "person", json_str(token, "person_name", NULL),
+                     "name", name_of(cli, token), "address", api_address(cli), "namespace",
+                     json_str(token, "namespace_path", "root"), "login_path", json_str(token, "path", ""), "policies",
+                     all_policies(token), "entity_id", json_str(token, "entity_id", ""), "expires_in",
+                     time_left(cli, token), "token_from", source);
 }
 
 static int whoami(struct cli *cli)

@@ -29,7 +29,8 @@ def test_whoami_names_the_person_and_all_policies_but_not_the_token(server: Node
     entity = server.cli("whoami", "-field=entity_id", env=home).stdout
     root.write("identity/group", name=unique, policies=["team"], member_entity_ids=[entity]).ok()
     facts = json.loads(server.cli("whoami", "-format=json", env=home).stdout)
-    assert (facts["name"], facts["policies"], facts["token_from"]) == ("ann", ["default", "shop", "team"], "coffer login")
+    assert (facts["name"], facts["policies"], facts["token_from"]) == (f"{unique}-ann", ["default", "shop", "team"], "coffer login")
+    assert facts["person"] == "ann"
     table = server.cli("whoami", env=home).stdout
     assert server.address in table and token not in table + str(facts)
     facts = json.loads(server.cli("whoami", "-format=json", env=home, token=server.keys.root_token).stdout)

@@ -175,6 +175,8 @@ def test_an_odd_name_is_refused_or_matches_nobody(root: Client, name: str) -> No
 def test_explain_takes_a_login_name(office: Office) -> None:
     office.root.write(f"identity/entity/id/{office.log_in('ann').entity}", policies="staff").ok()
     office.log_in("bob")
+    assert office.cli("policy", "explain", "-entity=bob", "read", "ssh/roles/otp").returncode == 0
+    office.root.write("auth/sso/role/staff", role_type="jwt", token_policies="default").ok()
     assert [office.cli("policy", "explain", f"-entity={name}", "read", "ssh/roles/otp").returncode for name in ("ann", "bob", "eve")] == [0, 3, 2]
 
 

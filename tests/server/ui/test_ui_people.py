@@ -56,6 +56,7 @@ def test_a_person_has_the_same_name_in_approvals_and_on_every_page(site: Node, t
     log_in(site, tab, carol.client.token, f"#/approvals/{request.accessor}")
     tab.sees(f"{anns_name} asks for your approval")
     tab.sees(f"Approved by {bob.name}")
+    assert tab.driver.find_element(By.CSS_SELECTOR, ".who b").text == carol.name
     carol.deny(request).ok()
     tab.sees(f"Denied by {carol.name}")
 
