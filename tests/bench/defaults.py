@@ -6,12 +6,11 @@ import dataclasses
 import pathlib
 import statistics
 import tempfile
-import time
 from collections.abc import Iterator
 
 import who_can
 from bench import Bed, ended_cpu_seconds, rounded, say
-from burst import IDLE_SHARE, IDLE_STEP_S, cpu_seconds, send, wait_until_idle
+from burst import cpu_seconds, send, wait_until_idle
 from cpu import WARM_UP_S, measure_in_turns
 from defaults_rows import ROWS
 from rows import Site
@@ -44,10 +43,12 @@ def compared(name: str, ours: float, theirs: float | None = None) -> str:
     return line
 
 
-def is_idle(bed: Bed) -> bool:
-    before = cpu_seconds(bed)
-    time.sleep(IDLE_STEP_S)
-    return cpu_seconds(bed) - before < IDLE_SHARE * IDLE_STEP_S
+def is_asleep(bed: Bed) -> bool:
+    """CPU time would not tell: on a busy machine, a thread of idle priority has work but gets no time."""
+    threads = pathlib.Path(f"/proc/{bed.cluster.nodes[0].process.pid}/task").glob("*/stat")
+    with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # a thread has ended
+        return all(thread.read_text().rpartition(") ")[2][0] != "R" for thread in threads)
+    return False
 
 
 def request_row(sites: list[Site], name: str, options: argparse.Namespace) -> str:
@@ -55,7 +56,7 @@ def request_row(sites: list[Site], name: str, options: argparse.Namespace) -> st
     loads = {site: dataclasses.replace(ROWS[name](site), connections=CONNECTIONS) for site in able}
     for site, load in loads.items():
         send(site.bed, load, WARM_UP_S)
-    wait_for("Coffer has made its spare RSA keys", lambda: is_idle(sites[0].bed), timeout=120)
+    wait_for("Coffer has made its spare RSA keys", lambda: is_asleep(sites[0].bed), timeout=600)
     return compared(name, *measure_in_turns(loads, name, False, options))
 
 
