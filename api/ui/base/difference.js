@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Line-by-line differences between two texts, or between two objects whose values are texts.
 import {h} from "./dom.js";
-import {textOf} from "./json.js";
+import {isSame, textOf} from "./json.js";
 import {badge, panel} from "./parts.js";
 
 const CELLS_MAX = 4e6; // above this table size, the whole changed region is shown as one change
@@ -58,11 +58,17 @@ export function differenceOf(before, after) {
   return h("pre", {className: "difference"}, shown);
 }
 
+/** A string is quoted beside a value of another type, or "5432" would look like 5432. */
+function textsOf(values) {
+  const isMixed = values.some(one => one !== undefined && typeof one !== "string");
+  return values.map(one => (isMixed && typeof one === "string" ? JSON.stringify(one) : textOf(one)));
+}
+
 /** The fields that differ between two secrets. */
 export function changedFields(before, after) {
-  const names = [...new Set([...Object.keys(before), ...Object.keys(after)])].filter(name => textOf(before[name]) !== textOf(after[name]) || name in before !== name in after);
+  const [old, now] = [before, after].map(fields => new Map(Object.entries(fields)));
+  const names = [...new Set([...old.keys(), ...now.keys()])].filter(name => !isSame(old.get(name), now.get(name)) || old.has(name) !== now.has(name));
   if (names.length === 0) return h("p", null, "There are no differences.");
-  return names.map(name => panel(null, h("h3", null, name, " ",
-    !(name in before) ? badge("added", "good") : !(name in after) ? badge("removed", "bad") : null),
-  differenceOf(textOf(before[name]), textOf(after[name]))));
+  return names.map(name => panel(null, h("h3", null, name, " ", !old.has(name) ? badge("added", "good") : !now.has(name) ? badge("removed", "bad") : null),
+    differenceOf(...textsOf([old.get(name), now.get(name)]))));
 }

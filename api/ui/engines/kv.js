@@ -4,7 +4,7 @@ import {values} from "../base/answer.js";
 import {again, h, link} from "../base/dom.js";
 import {refuseChanged} from "../base/form.js";
 import {hiddenValues} from "../base/hidden.js";
-import {action, badge, button, download, empty, head, notice, panel, problem, tabs, when} from "../base/parts.js";
+import {action, badge, button, download, empty, head, incomplete, notice, panel, problem, tabs, when} from "../base/parts.js";
 import {may} from "../base/rights.js";
 import {comparePage} from "./kv/compare.js";
 import {formatDotenv} from "./kv/dotenv.js";
@@ -13,7 +13,7 @@ import {folderPage, moving, trail} from "./kv/folder.js";
 import {handover} from "./kv/handover.js";
 import {movePage} from "./kv/move.js";
 import {storeOf} from "./kv/store.js";
-import {by, restoration, versionsPage} from "./kv/versions.js";
+import {by, restoration, undoing, versionsPage} from "./kv/versions.js";
 
 function deletedView(store, path, secret) {
   const one = secret.versions.find(({version}) => version === secret.version);
@@ -52,7 +52,7 @@ function deletion(store, path, secret, isLatest) {
     again();
   };
   return button("Delete", remove, {kind: "danger", needs: isLatest ? `delete ${store.writable(path)}` : `update ${store.mount}delete/${path}`,
-    asks: secret.version ? [`Delete version ${secret.version} of ${name}?`, {about: "You can undo this.", verb: "Delete"}] : [`Delete ${name}?`, {about: "This cannot be undone.", verb: "Delete"}]});
+    asks: async () => (secret.version ? [`Delete version ${secret.version} of ${name}?`, {about: await undoing(store, path), verb: "Delete"}] : [`Delete ${name}?`, {about: "This cannot be undone.", verb: "Delete"}])});
 }
 
 async function secretHead(store, path, secret) {
@@ -60,11 +60,12 @@ async function secretHead(store, path, secret) {
   const isLatest = secret.version === secret.current;
   const edit = action("Edit", link("kv", store.mount + path, {edit: 1, ...(!isLatest && {version: secret.version})}), {kind: "main", image: "edit"});
   const replace = action("Replace", link("kv", store.mount + path, {edit: 1}), {kind: "main", image: "edit", needs: `write ${store.writable(path)}`});
+  const renew = isLatest && secret.current > 0 && action("New version", link("kv", store.mount + path, {edit: 1}), {image: "plus", needs: `update ${store.writable(path)}`});
   const rights = [`update ${store.writable(path)}`, ...store.hasVersions ? [`patch ${store.writable(path)}`] : []];
   const readers = action("Who can read it", link("policies", "", {view: "access", path: store.writable(path)}), {needs: "sudo sys/policies/who-can"});
   return head(title, {
     trail: above,
-    actions: secret.refused ? replace : secret.data && [await may(rights) ? edit : badge("you may only read it"), restoration(store, path, secret, secret.version), readers, moving(store, path), deletion(store, path, secret, isLatest)],
+    actions: secret.refused ? replace : !secret.data ? renew : [await may(rights) ? edit : badge("you may only read it"), restoration(store, path, secret, secret.version), readers, moving(store, path), deletion(store, path, secret, isLatest)],
     about: secret.version > 0 && [`Version ${secret.version}`, !isLatest && secret.current > 0 && ` – the latest is ${secret.current}`,
       secret.versions.filter(({version}) => version === secret.version).map(one => [", saved ", when(one.created_time), by(one.created_by)])],
   });
@@ -73,12 +74,15 @@ async function secretHead(store, path, secret) {
 /** Lets a user who types "payments" reach the folder "payments/". */
 const isFolder = async (store, path, secret) => !secret.data && secret.versions.length === 0 && (await store.list(`${path}/`)).names.length > 0;
 
+/** For a user who may only write, not seeing the values is normal, and no error. */
+const refusalView = async (store, path, {refused}) => (!refused.approval && await may(`write ${store.writable(path)}`) ? incomplete("Its values are not shown", refused) : problem(refused));
+
 async function secretPage(store, path, query) {
   const name = store.mount + path;
   const secret = await store.read(path, query.version);
   if (!query.edit && await isFolder(store, path, secret)) return folderPage(store, `${path}/`);
   if (secret.refused && query.edit && await may(`write ${store.writable(path)}`)) return replacePage(store, path, secret);
-  if (secret.refused) return [await secretHead(store, path, {...secret, version: 0}), problem(secret.refused)];
+  if (secret.refused) return [await secretHead(store, path, {...secret, version: 0}), await refusalView(store, path, secret)];
   if (query.edit) return editPage(store, path, secret);
   const top = await secretHead(store, path, secret);
   const views = secret.hasHistory && tabs("Views", [["Secret", link("kv", name), !query.view],

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // One-time passwords: the current code of a shared account, and keys for authenticator apps.
-import {orElse, read, write} from "../base/api.js";
+import {attempt, dataAt, read, write} from "../base/api.js";
 import {go, h, link} from "../base/dom.js";
 import {createForm, deletion, form} from "../base/form.js";
 import {icon} from "../base/icons.js";
@@ -45,13 +45,14 @@ function newPage(mount) {
   })];
 }
 
-/** The time that is left is shown only if the key's period is known. */
-function codePanel(path, period) {
+/** A code is removed when it expires. Both times in the response are the server's. */
+function codePanel(path) {
   const shown = h("div", {className: "actions", role: "status"});
   const show = async () => {
-    const {code} = (await read(path)).data;
+    shown.replaceChildren();
+    const {code, generated, expire_time: end} = (await read(path)).data;
     shown.replaceChildren(h("span", null, h("code", {className: "otp"}, code), " ",
-      period && h("small", null, "valid for ", countdown(period - Date.now() / 1000 % period, () => shown.replaceChildren()))), copier(() => code) ?? "");
+      h("small", null, "valid for ", countdown(end - generated, () => shown.replaceChildren("The code has expired.")))), copier(() => code) ?? "");
   };
   return panel("Current code", shown, h("div", {className: "actions"}, button("Show the code", show, {kind: "main", needs: `read ${path}`})));
 }
@@ -62,10 +63,11 @@ const verification = path => form({
 });
 
 async function keyPage(mount, name) {
-  const path = `${mount}keys/${name}`, key = (await orElse(null, read(path)))?.data; // a token may be allowed to use a key but not to read it
+  const path = `${mount}keys/${name}`, {value: key} = await attempt(dataAt(path)); // a token may be allowed to use a key but not to read it
+  if (key === null) throw new Error(`There is no key ${name} in ${mount}.`);
   const drop = deletion({what: `the key ${name} of ${mount}`, path, record: key, href: link("totp", mount), about: "Its codes can no longer be generated or verified. This cannot be undone."});
   return [head(name, {trail: trailOf(mount), about: key && [key.issuer, key.account_name].filter(Boolean).join(": "), actions: drop}),
-    h("div", {className: "halves"}, codePanel(`${mount}code/${name}`, key?.period), verification(`${mount}code/${name}`))];
+    h("div", {className: "halves"}, codePanel(`${mount}code/${name}`), verification(`${mount}code/${name}`))];
 }
 
 export default function totpPage(place, query) {

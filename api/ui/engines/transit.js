@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // The transit pages: encrypt, decrypt, sign and verify text. The key never leaves the server.
 import {attempt, dataAt, write} from "../base/api.js";
-import {again, go, h, link} from "../base/dom.js";
+import {go, h, link} from "../base/dom.js";
 import {createForm, form} from "../base/form.js";
 import {icon} from "../base/icons.js";
-import {select, text, textArea} from "../base/inputs.js";
+import {exactText, select, text, textArea} from "../base/inputs.js";
 import {filtered, listing, listView, longList} from "../base/list.js";
+import {announce} from "../base/messages.js";
 import {action, badge, button, copier, empty, head, notice} from "../base/parts.js";
 import {ifAllowed, may} from "../base/rights.js";
 
@@ -54,22 +55,40 @@ const TOOLS = {
   verify: ["supports_signing", {plain: "Text", signature: "Signature"}, ({plain, signature}) => ({input: toBase64(plain), signature: signature.trim()}), verdict],
 };
 
-function tool(use, path) {
-  const [, inputs, request, view] = TOOLS[use], verb = use[0].toUpperCase() + use.slice(1);
-  return ifAllowed(`write ${path}`, form({verb, fields: [h("h2", null, verb), Object.entries(inputs).map(([name, label]) => textArea(name, label))],
-    submit: async values => view((await write(path, request(values))).data)}));
+/** The server creates a missing key for a user who may create it, but never with this type. An existing key ignores the type. */
+const NO_NEW_KEY = {type: "ecdsa-p256"};
+
+async function encrypt(path, body) {
+  return write(path, {...body, ...(await may(`create ${path}`) && NO_NEW_KEY)}).catch(error => {
+    throw error.message.includes(`key type ${NO_NEW_KEY.type} not supported`) ? new Error("This key does not exist. It may have been deleted. Nothing was encrypted.") : error;
+  });
+}
+
+/** A derived key needs a context. If the key may not be read, that is not known. */
+const contextInput = key => (!key || key.derived) && exactText("context", "Context",
+  {required: Boolean(key), help: key ? "This key derives another for each context. Enter it as text, not in base64" : "Only for a derived key"});
+
+function tool(use, path, key) {
+  const [, inputs, request, view] = TOOLS[use], verb = use[0].toUpperCase() + use.slice(1), send = use === "encrypt" ? encrypt : write;
+  return ifAllowed(`write ${path}`, form({verb, fields: [h("h2", null, verb), Object.entries(inputs).map(([name, label]) => textArea(name, label)), contextInput(key)],
+    submit: async ({context, ...values}) => view((await send(path, {...request(values), ...(context && {context: toBase64(context)})})).data)}));
 }
 
 async function keyPage(mount, name) {
   const path = `${mount}keys/${name}`, {value: key, refused} = await attempt(dataAt(path)); // a token may be allowed to use a key but not to read it
   if (refused && !await may(USES.map(use => `write ${mount}${use}/${name}`))) throw refused;
   if (key === null) throw new Error(`There is no key ${name} in ${mount}.`);
-  const rotation = button("Rotate", () => write(`${path}/rotate`).then(again), {needs: `update ${path}/rotate`,
+  const version = h("span", null, key?.latest_version);
+  const rotate = async () => { // the page stays, with what is typed and shown on it
+    version.textContent = (await write(`${path}/rotate`)).data.latest_version;
+    announce("", `${name} was rotated to version ${version.textContent}.`);
+  };
+  const rotation = button("Rotate", rotate, {needs: `update ${path}/rotate`,
     asks: [`Rotate ${name}?`, {about: "New data is encrypted with a new version of the key. Older data can still be decrypted.", verb: "Rotate"}]});
   return [
-    head(name, {trail: [["Secrets", link("secrets")], [mount, link("transit", mount)]], about: key && [badge(key.type), ` version ${key.latest_version}`],
+    head(name, {trail: [["Secrets", link("secrets")], [mount, link("transit", mount)]], about: key && [badge(key.type), " version ", version],
       actions: [rotation, key && action("Settings", link("paths", mount, {at: "/keys/{name}/config", name}), {image: "sliders"})]}),
-    h("div", {className: "halves"}, USES.filter(use => !key || key[TOOLS[use][0]]).map(use => tool(use, `${mount}${use}/${name}`))),
+    h("div", {className: "halves"}, USES.filter(use => !key || key[TOOLS[use][0]]).map(use => tool(use, `${mount}${use}/${name}`, key))),
   ];
 }
 

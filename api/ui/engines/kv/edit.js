@@ -6,7 +6,7 @@ import {createForm, editForm, form} from "../../base/form.js";
 import {text} from "../../base/inputs.js";
 import {isSame} from "../../base/json.js";
 import {announce} from "../../base/messages.js";
-import {head, notice} from "../../base/parts.js";
+import {head, notice, sure} from "../../base/parts.js";
 import {may} from "../../base/rights.js";
 import {editor} from "./editor.js";
 import {trail} from "./folder.js";
@@ -23,16 +23,17 @@ const content = ({current, data}) => [current, data];
 /** Matches a secret's events, whose paths have data/, metadata/, destroy/ and so on between the mount and the name. */
 const eventsOf = (store, path) => ({types: "kv*", concerns: at => at.startsWith(store.mount) && at.endsWith(`/${path}`), content});
 
+/** Values that are stored already are no conflict: they are usually the user's own, from a save whose response was lost. */
 function clash({what, before, theirs, values}) {
-  if (isSame(content(before ?? {}), content(theirs))) return null;
+  if (isSame(content(before ?? {}), content(theirs)) || isSame(theirs.data, values.data)) return null;
   const difference = changedFields(theirs.data ?? {}, values.data);
   if (theirs.current === before?.current || !theirs.current) return {title: `Somebody else has changed ${what} since you started editing`, difference};
   return {title: `Somebody else has saved version ${theirs.current} since you started editing`, verb: `Save mine as version ${theirs.current + 1}`, difference};
 }
 
 /** An identical version would only push an older one out of the history. */
-async function save(store, path, data, theirs) {
-  if (isSame(data, theirs?.data)) return announce("", "Nothing has changed.");
+async function save(store, path, data, theirs, before) {
+  if (isSame(data, theirs?.data)) return announce("", isSame(data, before?.data) ? "Nothing has changed." : "These values are saved already.");
   const onlyPatches = store.hasVersions && theirs?.data && !await may(`update ${store.writable(path)}`);
   return onlyPatches ? store.patch(path, data, theirs) : store.write(path, data, {current: theirs?.current ?? 0});
 }
@@ -41,11 +42,12 @@ export async function editPage(store, path, secret) {
   const {trail: above, title} = trail(store.mount, path), page = link("kv", store.mount + path);
   const isLatest = secret.version === secret.current;
   const record = isLatest ? (secret.data || secret.current ? secret : null) : await latest(store, path);
+  const origin = secret.data ? `You are editing version ${secret.version}` : `Version ${secret.version} has no values any more`;
   return [
     head(`Edit ${title}`, {trail: [...above, [title, page]],
-      about: secret.version > 0 && `You are editing version ${secret.version}${isLatest ? "" : `, and the latest is ${record?.current}`}. Saving creates a new version.`}),
+      about: secret.version > 0 && `${origin}${isLatest ? "" : `, and the latest is ${record?.current}`}. Saving creates a new version.`}),
     editForm({what: `the secret ${store.mount}${path}`, record, fields: [editor(secret.data ?? {})], cancel: page, clash, savesUnchanged: true, events: eventsOf(store, path),
-      load: () => latest(store, path), save: (_, theirs, {data}) => save(store, path, data, theirs), done: () => go(page)}),
+      load: () => latest(store, path), save: (_, theirs, {data}) => save(store, path, data, theirs, record), done: () => go(page)}),
   ];
 }
 
@@ -70,6 +72,14 @@ function pathOf({path}) {
   return path.replace(/^\/+/, "");
 }
 
+/** A secret whose latest version is deleted or destroyed looks absent, so its name may be used again. */
+const create = (store, path, data) => store.write(path, data, {current: 0}).catch(async error => {
+  const old = /check-and-set/.test(error.message) && await store.read(path);
+  if (!old?.current || old.data || old.refused) throw error;
+  await sure(`Use the name of the deleted secret ${store.mount}${path}?`, {about: `Your values become its version ${old.current + 1}. Its history and settings stay.`, verb: "Save"});
+  return store.write(path, data, old);
+});
+
 export function newPage(store, folder) {
   const {trail: above, title} = trail(store.mount, folder), back = link("kv", store.mount + folder);
   return [
@@ -78,7 +88,7 @@ export function newPage(store, folder) {
       verb: "Save", cancel: back, checksItself: store.hasVersions,
       fields: [text("path", `Path in ${store.mount}`, {value: folder, required: true, help: "Use / for folders: app/production/database", "data-first": ""}), editor({})],
       what: values => `the secret ${store.mount}${pathOf(values)}`, path: values => store.writable(pathOf(values)), href: values => link("kv", store.mount + pathOf(values)),
-      send: values => store.write(pathOf(values), values.data, {current: 0}),
+      send: values => create(store, pathOf(values), values.data),
     }),
   ];
 }

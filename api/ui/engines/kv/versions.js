@@ -3,20 +3,28 @@
 import {changedFields} from "../../base/difference.js";
 import {again, go, h, link} from "../../base/dom.js";
 import {refuseChanged} from "../../base/form.js";
+import {isSame} from "../../base/json.js";
 import {announce} from "../../base/messages.js";
 import {badge, button, choice, panel, table, when} from "../../base/parts.js";
+import {may} from "../../base/rights.js";
 
 const state = one => (one.destroyed ? badge("destroyed", "bad") : one.isDeleted ? badge("deleted", "warn") : null);
 
 /** Names who created or deleted a version. Versions from before this was recorded have nobody. */
 export const by = who => who?.actor && h("span", who.entity_id ? {title: `Entity ${who.entity_id}`} : null, ` by ${who.actor}`);
 
+/** Says whether this user can bring a deleted version back. */
+export const undoing = async (store, path) => (await may(`update ${store.mount}undelete/${path}`) ? "You can undo this." : "You may not undo this. Only somebody with the right to undelete it can.");
+
 /** Saves an earlier version's data as a new version, unless somebody has saved one since the page was opened. */
 export function restoration(store, path, {current}, version, kind = "") {
   const name = store.mount + path;
   const restore = async () => {
-    await store.write(path, await dataOf(store, path, version), {current}).catch(error => {
-      throw /check-and-set/.test(error.message) ? new Error(`Somebody else has changed ${name} since you opened it. Nothing was restored: reload the page.`) : error;
+    const data = await dataOf(store, path, version);
+    await store.write(path, data, {current}).catch(async error => {
+      if (!/check-and-set/.test(error.message)) throw error;
+      const latest = await store.read(path), isRepeated = latest.current === current + 1 && isSame(latest.data, data); // the first attempt's response was lost
+      if (!isRepeated) throw new Error(`Somebody else has changed ${name} since you opened it. Nothing was restored: reload the page.`);
     });
     announce("", `Version ${version} was restored as version ${current + 1}.`);
     go(link("kv", name));
@@ -29,13 +37,13 @@ function row(store, path, secret, one) {
   const name = store.mount + path;
   const change = (text, what, about) => button(text, () => store.change(what, path, one.version).then(again), {
     kind: what === "destroy" ? "quiet danger" : "quiet", ariaLabel: `${text} version ${one.version}`, needs: `update ${store.mount}${what}/${path}`,
-    asks: about && [`${text} version ${one.version} of ${name}?`, {about, verb: text}]});
+    asks: about && (async () => [`${text} version ${one.version} of ${name}?`, {about: await about(), verb: text}])});
   return [
     h("a", {href: link("kv", name, {version: one.version})}, `Version ${one.version}`), [when(one.created_time), by(one.created_by)],
     [state(one), one.isDeleted && !one.destroyed && [by(one.deleted_by), " "], one.version === secret.current && badge("latest", "good")],
     !one.destroyed && h("div", {className: "actions"}, !one.isDeleted && restoration(store, path, secret, one.version, "quiet"),
-      one.isDeleted ? change("Undelete", "undelete") : change("Delete", "delete", "You can undo this."),
-      change("Destroy", "destroy", "This cannot be undone.")),
+      one.isDeleted ? change("Undelete", "undelete") : change("Delete", "delete", () => undoing(store, path)),
+      change("Destroy", "destroy", () => "This cannot be undone.")),
   ];
 }
 

@@ -33,12 +33,24 @@ const LDAP = {
 
 const DOMAIN_RULES = ["allow_subdomains", "allow_bare_domains", "allow_glob_domains", "allow_any_name"];
 
+const allows = (role, ...rules) => rules.some(name => String(role[name]) === "true");
+
+/** Throws if the role's rules make a domain useless. A "*" matches only as a glob, or literally as the domain itself. */
+function checkDomains(role) {
+  const starred = role.allowed_domains.find(domain => domain.includes("*"));
+  if (starred && !allows(role, "allow_glob_domains", "allow_bare_domains", "allow_any_name"))
+    throw new Error(`${starred} would match no name. Enter the domain without "*" and allow its subdomains, or allow glob domains under "More settings".`);
+  if (!allows(role, ...DOMAIN_RULES)) throw new Error("This role would refuse every name in its domains. Allow their subdomains, or the domains themselves.");
+}
+
 const PKI_ROLE = {
   fields: {allowed_domains: {}, allow_subdomains: {initial: true}, allow_bare_domains: {}, key_type: {}, key_bits: {}, ttl: {}, max_ttl: {}},
-  prepare(changes, stored) {
-    const role = {...stored, ...changes}, isTouched = ["allowed_domains", ...DOMAIN_RULES].some(name => name in changes);
-    if (isTouched && role.allowed_domains?.length > 0 && !DOMAIN_RULES.some(name => String(role[name]) === "true"))
-      throw new Error("This role would refuse every name in its domains. Allow their subdomains, or the domains themselves.");
+  async prepare(changes, stored) {
+    const role = {...stored, ...changes};
+    if (stored && !["allowed_domains", ...DOMAIN_RULES].some(name => name in changes)) return changes;
+    if (role.allowed_domains?.length > 0) checkDomains(role);
+    else if (!allows(role, "allow_any_name")) // such a role has its uses, such as URIs or sign-verbatim
+      await sure("Save a role without domains?", {about: 'It will refuse every host name, except perhaps localhost. To issue for yours, fill in "Allowed domains".', verb: "Save anyway"});
     return changes;
   },
 };
@@ -52,8 +64,10 @@ const signs = ({key_type: type}) => type !== "otp";
 
 /** New roles are meant for people, so they permit a terminal. */
 const SSH_ROLE = {
-  about: "Anyone with access to this role can log in as these users.", deletion: "Certificates that it has signed stay valid until they expire.",
+  about: "Anyone with access to this role can log in as these users.", deletion: "Certificates that it has signed stay valid until they expire or are revoked.",
   fields: {allowed_users: {}, default_user: {}, ttl: {initial: "8h", when: signs}, key_type: {initial: "ca", options: [["ca", "Signed certificates"], ["otp", "One-time passwords"]]},
+    generate_lease: {label: "Certificates can be revoked", when: signs,
+      description: "Each gets a lease, and is also revoked when the login that requested it ends. Servers must fetch the revocation list."},
     allow_user_certificates: {initial: true, when: signs}, allow_host_certificates: {when: signs},
     allowed_domains: {when: values => signs(values) && values.allow_host_certificates}, cidr_list: {when: values => !signs(values)}},
   folded: {default_extensions: {initial: {"permit-pty": ""}, when: signs}},

@@ -26,6 +26,9 @@ const TYPES = [["iam_user", "A new IAM user for each lease"], ["assumed_role", "
 const only = (...types) => ({when: ({credential_type: chosen = ""}) => types.some(type => chosen.includes(type))});
 const WITH_POLICIES = only("iam_user", "assumed_role", "federation_token"), SESSIONS = only("assumed_role", "federation_token", "session_token");
 
+/** An ARN may contain a comma, so only one before the next ARN separates them. */
+const arnsIn = lines => lines.flatMap(line => line.replace(/^[\s,]+|[\s,]+$/g, "").split(/[\s,]+(?=arn:)/)).filter(Boolean);
+
 export const AWS_ROLE = {
   about: "A role defines what its credentials may do in AWS.", deletion: "Credentials that it has created stay valid until their leases end.",
   fields: {
@@ -33,4 +36,5 @@ export const AWS_ROLE = {
     policy_document: ({record}) => ({...WITH_POLICIES, stored: record?.policy_document && textOf(parse(record.policy_document))}), // it is stored without whitespace
     iam_groups: WITH_POLICIES, default_sts_ttl: SESSIONS, max_sts_ttl: SESSIONS,
   },
+  prepare: changes => Object.fromEntries(Object.entries(changes).map(([name, value]) => [name, name.endsWith("_arns") ? arnsIn(value) : value])),
 };
