@@ -18,7 +18,7 @@ async function issueForm(mount, onIssued) {
   const issue = async ({role, common_name, alt_names: others, ttl}) => {
     const {data} = await write(`${mount}issue/${role}`, {common_name, alt_names: others.filter(name => !isAddress(name)).join(), ip_sans: others.filter(isAddress), ...(ttl && {ttl})});
     onIssued(data.serial_number).catch(() => {}); // the private key must be shown, whatever happens to the list
-    return issuedView(mount, data);
+    return issuedView(mount, common_name, data);
   };
   return ifAllowed(`update ${mount}issue/*`, form({
     fields: [h("h2", null, "Issue a certificate"), nameFrom("role", "Role", roles, roles.names.length === 0 && !roles.refused && {help: "There are no roles yet"}),

@@ -6,6 +6,7 @@ import {createForm, deletion, form} from "../base/form.js";
 import {icon} from "../base/icons.js";
 import {password, select, text} from "../base/inputs.js";
 import {filtered, listing, listView, longList} from "../base/list.js";
+import {guarded, markSaved} from "../base/once.js";
 import {action, button, copier, countdown, empty, head, notice, panel} from "../base/parts.js";
 import {newKeyView} from "../base/totp_key.js";
 
@@ -22,7 +23,8 @@ async function overview(mount) {
   ];
 }
 
-const generatedView = (page, key) => newKeyView(key, action("Continue", page, {kind: "main"}));
+const generatedView = async (name, page, key) =>
+  guarded(`the key ${name}`, await newKeyView(key, action("Continue", page, {kind: "main", onclick: ({target}) => markSaved(target)})));
 
 /** Services show a key as a URL, or in groups of four characters. */
 function keyOf({source, secret, issuer, account_name}) {
@@ -41,7 +43,7 @@ function newPage(mount) {
       text("account_name", "Account", {required: true, when: isGenerated}),
     ],
     what: ({name}) => `the key ${name}`, path: ({name}) => `${mount}keys/${name}`, href, body: keyOf, cancel: link("totp", mount),
-    done: (values, answer) => (isGenerated(values) ? generatedView(href(values), answer.data) : go(href(values))),
+    done: (values, answer) => (isGenerated(values) ? generatedView(values.name, href(values), answer.data) : go(href(values))),
   })];
 }
 

@@ -58,9 +58,13 @@ const TOOLS = {
 /** The server creates a missing key for a user who may create it, but never with this type. An existing key ignores the type. */
 const NO_NEW_KEY = {type: "ecdsa-p256"};
 
-async function encrypt(path, body) {
-  return write(path, {...body, ...(await may(`create ${path}`) && NO_NEW_KEY)}).catch(error => {
-    throw error.message.includes(`key type ${NO_NEW_KEY.type} not supported`) ? new Error("This key does not exist. It may have been deleted. Nothing was encrypted.") : error;
+/** A policy may forbid the parameter. Then only a read of the key, just before, can tell that it exists. */
+async function encrypt(path, body, keyPath) {
+  if (!await may(`create ${path}`)) return write(path, body);
+  return write(path, {...body, ...NO_NEW_KEY}).catch(async error => {
+    const isForbidden = error.status === 403 && !error.approval;
+    if (isForbidden && await dataAt(keyPath)) return write(path, body);
+    throw isForbidden || error.message.includes(`key type ${NO_NEW_KEY.type} not supported`) ? new Error("This key does not exist. It may have been deleted. Nothing was encrypted.") : error;
   });
 }
 
@@ -68,10 +72,11 @@ async function encrypt(path, body) {
 const contextInput = key => (!key || key.derived) && exactText("context", "Context",
   {required: Boolean(key), help: key ? "This key derives another for each context. Enter it as text, not in base64" : "Only for a derived key"});
 
-function tool(use, path, key) {
-  const [, inputs, request, view] = TOOLS[use], verb = use[0].toUpperCase() + use.slice(1), send = use === "encrypt" ? encrypt : write;
-  return ifAllowed(`write ${path}`, form({verb, fields: [h("h2", null, verb), Object.entries(inputs).map(([name, label]) => textArea(name, label)), contextInput(key)],
-    submit: async ({context, ...values}) => view((await send(path, {...request(values), ...(context && {context: toBase64(context)})})).data)}));
+function tool(use, mount, name, key) {
+  const path = `${mount}${use}/${name}`;
+  const [, inputs, request, view] = TOOLS[use], verb = use[0].toUpperCase() + use.slice(1), send = body => (use === "encrypt" ? encrypt(path, body, `${mount}keys/${name}`) : write(path, body));
+  return ifAllowed(`write ${path}`, form({verb, fields: [h("h2", null, verb), Object.entries(inputs).map(([field, label]) => textArea(field, label)), contextInput(key)],
+    submit: async ({context, ...values}) => view((await send({...request(values), ...(context && {context: toBase64(context)})})).data)}));
 }
 
 async function keyPage(mount, name) {
@@ -88,7 +93,7 @@ async function keyPage(mount, name) {
   return [
     head(name, {trail: [["Secrets", link("secrets")], [mount, link("transit", mount)]], about: key && [badge(key.type), " version ", version],
       actions: [rotation, key && action("Settings", link("paths", mount, {at: "/keys/{name}/config", name}), {image: "sliders"})]}),
-    h("div", {className: "halves"}, USES.filter(use => !key || key[TOOLS[use][0]]).map(use => tool(use, `${mount}${use}/${name}`, key))),
+    h("div", {className: "halves"}, USES.filter(use => !key || key[TOOLS[use][0]]).map(use => tool(use, mount, name, key))),
   ];
 }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // What will stop working soon, in this namespace and below.
 import {read} from "../base/api.js";
+import {now} from "../base/clock.js";
 import {h, link} from "../base/dom.js";
 import {filtered, longTable} from "../base/list.js";
 import {badge, empty, head, notice, tabs, when} from "../base/parts.js";
@@ -34,7 +35,7 @@ function nameOf(item) {
 }
 
 function timeOf({expire_time: time}) {
-  const left = Date.parse(time) - Date.now();
+  const left = Date.parse(time) - now();
   return badge(when(time), left <= 0 ? "bad" : left < URGENT_MS ? "warn" : "");
 }
 

@@ -75,6 +75,25 @@ def test_a_new_certificate_is_listed_while_its_key_is_still_shown(site: Node, br
     browser.press("Issue")
     browser.sees("The private key is shown only once")
     wait_for("it is the first in the list", lambda: rows(browser)[0].startswith("fresh.test"), timeout=10)
+    browser.press("I have saved it")
+
+
+def test_a_private_key_survives_a_refused_issue_and_a_click_on_its_details(site: Node, browser: Browser, unique: str) -> None:
+    authority(site, unique)
+    log_in(site, browser, admin_token(site), f"#/pki/{unique}/")
+    browser.fill(common_name="first.test")
+    browser.press("Issue")
+    browser.sees("The private key is shown only once")
+    browser.fill(ttl="soon")
+    browser.press("Issue")
+    browser.waits()
+    assert "The private key is shown only once" in browser.text()
+    browser.press("View details")
+    browser.sees("Serial number")
+    for name in ("Not saved yet, and shown only once: the private key of first.test", "As text", "Show private_key"):
+        browser.press(name)
+    browser.sees("BEGIN EC PRIVATE KEY")
+    browser.press("I have saved it")
 
 
 def test_a_certificate_comes_with_its_own_chain_after_the_root_was_rotated(site: Node, tab: Browser, unique: str, tmp_path: Path) -> None:

@@ -366,6 +366,7 @@ JOBS = SECRETS | ENGINES | ACCESS | SERVER
 
 # Jobs that end the session or need their own servers, each with the test that runs it in all three ways.
 DONE_ELSEWHERE = {
+    "engines/ssh:revocation": "test_an_ssh_certificate_is_revoked_where_it_was_signed",
     "engines/kv/edit:replacePage": "test_who_may_write_a_secret_but_not_read_it_replaces_it",
     "pages/approvals/actions:approving": "test_two_colleagues_approve_an_aws_key_that_is_created_once_although_the_leader_dies",
     "pages/approvals/actions:cancelling": "test_a_cancelled_deletion_never_runs",
@@ -391,6 +392,6 @@ DONE_ELSEWHERE = {
 # Forms and buttons that no policy affects: they appear before the login, only link to a page, or save data that is shown or
 # public.
 NO_JOBS = {
-    "base/answer:answerView", "base/shares:sharesView", "engines/kv:exporting", "engines/pki:overview", "engines/pki/certificate:save", "engines/totp:overview", "engines/transit:openByName", "frame:who",
+    "base/answer:answerView", "base/shares:sharesView", "engines/kv:exporting", "engines/pki:overview", "engines/pki/certificate:save", "engines/ssh:signedView", "engines/totp:overview", "engines/transit:openByName", "frame:who",
     "pages/login:loginPage", "pages/paths/operation:openingForm", "pages/seal:initPage", "pages/seal:joining", "pages/seal:unsealPage", "pages/unwrap:unwrapPage",
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // A common interface to secrets with and without versions.
 import {ask, each, names, orElse, read, remove, Refused, write} from "../../base/api.js";
+import {now} from "../../base/clock.js";
 import {mergePatch} from "../../base/json.js";
 import {folderListing} from "../../base/list.js";
 
@@ -38,8 +39,10 @@ class Plain {
   }
 }
 
+const CLOCK_ERROR_MS = 5000; // now() may lag a little, and a version that was just deleted must count as deleted
+
 /** A version that is scheduled for deletion already has a deletion_time, which lies in the future. */
-const isDeleted = ({deletion_time: time}) => Boolean(time) && Date.parse(time) <= Date.now();
+const isDeleted = ({deletion_time: time}) => Boolean(time) && Date.parse(time) <= now() + CLOCK_ERROR_MS;
 
 /**
  * A store with versions. read() returns {data, version, current, custom, versions: [{version, created_time, isDeleted,

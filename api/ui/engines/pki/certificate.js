@@ -3,6 +3,7 @@
 import {described, each, orElse, read, write} from "../../base/api.js";
 import {again, h, link} from "../../base/dom.js";
 import {hiddenValues} from "../../base/hidden.js";
+import {shownOnce} from "../../base/once.js";
 import {badge, button, copier, download, head, notice, panel, table, when} from "../../base/parts.js";
 import {alternativeNames, isIssuedBy} from "./x509.js";
 
@@ -28,11 +29,11 @@ const save = (label, name, get) => button(label, async () => download(name, awai
 const fileName = text => (text || "certificate").replace(/[^\w.-]+/g, "_");
 
 /** Renders the response to an issue request, which holds the only copy of the private key. */
-export function issuedView(mount, {certificate, private_key: key, ca_chain: chain = [], serial_number: serial}) {
-  return panel("Your certificate", notice("warn", h("p", null, "The private key is shown only once. Download it now: the server does not store it.")),
+export function issuedView(mount, name, {certificate, private_key: key, ca_chain: chain = [], serial_number: serial}) {
+  return shownOnce(`the private key of ${name || serial}`, panel(name ? `Your certificate for ${name}` : "Your certificate", notice("warn", h("p", null, "The private key is shown only once. Download it now: the server does not store it.")),
     h("div", {className: "actions"}, save("Download all in one file", "bundle.pem", () => lines([certificate, ...chain, key])), save("Certificate and chain", "certificate.pem", () => lines([certificate, ...chain])),
       save("Private key", "private-key.pem", () => lines([key])), h("a", {className: "button quiet", href: link("pki", mount + serial)}, "View details")),
-    h("details", null, h("summary", null, "As text"), hiddenValues({certificate, private_key: key, chain: lines(chain)})));
+    h("details", null, h("summary", null, "As text"), hiddenValues({certificate, private_key: key, chain: lines(chain)}))));
 }
 
 export async function certificatePage(mount, serial) {

@@ -2,6 +2,7 @@
 // The list of issued certificates. The server pages them by serial number, and can neither sort nor search them. So one page is
 // loaded at first, and the rest when the user searches or asks for it.
 import {attempt, orNone, read} from "../../base/api.js";
+import {now} from "../../base/clock.js";
 import {h, link} from "../../base/dom.js";
 import {icon} from "../../base/icons.js";
 import {longList, matches, openFirst, searchField, wordsOf} from "../../base/list.js";
@@ -39,7 +40,7 @@ class Pager {
 
 const entryOf = (serial, info, isRevoked) => ({...info, serial, isRevoked, endMs: Date.parse(info.not_after), text: [info.common_name, ...info.dns_names ?? [], serial].join(" ")});
 
-const leftMs = ({endMs}) => endMs - Date.now();
+const leftMs = ({endMs}) => endMs - now();
 const isInForce = certificate => !certificate.isRevoked && leftMs(certificate) > 0;
 
 /** What the user has just issued comes first, then the soonest expiry, and expired and revoked certificates last. */
