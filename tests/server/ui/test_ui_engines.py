@@ -282,11 +282,11 @@ def test_an_ssh_certificate_is_revoked_where_it_was_signed(site: Node, inside: B
     inside.press("Sign")
     inside.sees("Expires in 8 hours")
     serial = int(re.findall(r"(\d+) in sshd's log", inside.text())[0]).to_bytes(8)
-    assert serial not in site.root.read("ssh/krl").body
+    assert serial not in site.root.read("ssh/krl").raw
     inside.press("Revoke")
     inside.confirm("Revoke", "Revoke this certificate?")
     inside.sees("The certificate was revoked.")
-    assert serial in site.root.read("ssh/krl").body
+    assert serial in site.root.read("ssh/krl").raw
 
 
 def test_the_ssh_menu_offers_only_roles_that_sign_users_keys(site: Node, inside: Browser, unique: str) -> None:
@@ -296,7 +296,7 @@ def test_the_ssh_menu_offers_only_roles_that_sign_users_keys(site: Node, inside:
     site.root.write(f"{unique}/roles/otp", key_type="otp", default_user="ops", cidr_list="127.0.0.0/8").ok()
     visit(inside, f"#/ssh/{unique}/")
     inside.sees("No role signs the keys of users.")
-    site.root.write(f"{unique}/roles/people", key_type="ca", allow_user_certificates=True, default_user="ops").ok()
+    site.root.write(f"{unique}/roles/people", key_type="ca", allow_user_certificates=True, allowed_users="ops", default_user="ops").ok()
     visit(inside, f"#/ssh/{unique}/")
     assert options_of(inside, "role") == ["people"]
     inside.fill(public_key=PUBLIC_KEY)

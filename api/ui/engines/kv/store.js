@@ -4,6 +4,7 @@ import {ask, each, names, orElse, read, remove, Refused, write} from "../../base
 import {now} from "../../base/clock.js";
 import {mergePatch} from "../../base/json.js";
 import {folderListing} from "../../base/list.js";
+import {usableMount} from "../../base/mount.js";
 
 /** Resolves to {answer}, where `answer` is null if nothing exists. Adds `refused`, the error, if the token lacks permission. */
 const found = asking => asking.then(answer => ({answer}), error => {
@@ -85,21 +86,12 @@ class Versioned extends Plain {
   }
 }
 
-/**
- * Looks up the mount of a path. A refusal is reported for the mount's contents, because the user needs a rule for those and not
- * for this lookup.
- */
-const mountOf = place => read(`sys/internal/ui/mounts/${place}`).catch(error => {
-  if (!(error instanceof Refused && error.status === 403)) throw error;
-  throw new Refused(403, {errors: ["permission denied"]}, {method: "SEE", path: place.replace(/\/.*/, "/*")});
-});
-
 /** Returns the store for a mount such as "secret/", given its entry from sys/internal/ui/mounts. */
 export const storeAt = (mount, {type, options}) => (type === "kv" && options?.version === "2" ? new Versioned(mount) : new Plain(mount));
 
 export async function storeOf(place) {
-  const {data} = await mountOf(place);
-  return storeAt(data.path, data);
+  const mount = await usableMount(place);
+  return storeAt(mount.path, mount);
 }
 
 /**
