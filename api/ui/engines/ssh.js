@@ -61,8 +61,8 @@ function signing(mount, roles) {
 function serverNeeds(mount, authority) {
   const list = `${location.origin}/v1/${namespace() ? `${namespace()}/` : ""}${mount}krl`;
   return panel("Server setup", h("p", null, "Save this key in a file on each server, and set TrustedUserCAKeys in sshd_config to that file."), h("pre", null, authority), copier(() => authority),
-    h("h3", null, "Revocation list"), h("p", null, "A server refuses revoked certificates only if it fetches this list regularly, into the file that RevokedKeys names. ",
-      "Coffer's source has a timer for that, in deploy/ssh. Fetching needs no token."), h("pre", null, list), copier(() => list, "Copy", "the list's address"));
+    h("h3", null, "Revocation list"), h("p", null, "A server refuses revoked certificates only if it fetches this list regularly, which needs no token. ",
+      "The scripts in Coffer's deploy/ssh folder set that up: see “Revoke SSH certificates” in the manual."), h("pre", null, list), copier(() => list, "Copy", "the list's address"));
 }
 
 const rolesPanel = (mount, roles) => roles.length > 0 && ifAllowed(`read ${mount}roles/*`,

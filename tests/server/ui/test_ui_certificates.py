@@ -74,7 +74,7 @@ def test_a_new_certificate_is_listed_while_its_key_is_still_shown(site: Node, br
     browser.fill(common_name="fresh.test")
     browser.press("Issue")
     browser.sees("The private key is shown only once")
-    wait_for("it is the first in the list", lambda: rows(browser)[0].startswith("fresh.test"), timeout=10)
+    wait_for("it is the first in the list", lambda: rows(browser)[0].startswith("fresh.test"))
     browser.press("I have saved it")
 
 

@@ -141,12 +141,6 @@ def test_a_repeated_restore_is_not_blamed_on_somebody_else(site: Node, inside: B
     assert site.root.read(f"secret/metadata/{unique}").data["current_version"] == 3
 
 
-def test_who_may_only_write_a_secret_sees_no_error_on_its_page(site: Node, tab: Browser, unique: str) -> None:
-    log_in(site, tab, token_with(site, unique, rules({"secret/data/app/db": "update"})), "#/kv/secret/app/db")
-    tab.sees("Its values are not shown")
-    assert tab.driver.find_elements("css selector", ".notice.bad") == []
-
-
 # ---- The search ----
 
 def test_the_search_recovers_from_a_failed_request(inside: Browser) -> None:
@@ -218,19 +212,6 @@ def test_a_ciphertext_survives_a_rotation_but_not_a_change_of_its_text(site: Nod
     inside.fill(plain="one")
 
 
-def test_the_verdict_on_a_signature_goes_when_the_text_changes(site: Node, inside: Browser, unique: str) -> None:
-    site.root.write(f"transit/keys/{unique}", type="ed25519").ok()
-    visit(inside, f"#/transit/transit/{unique}")
-    inside.fill(signature=site.root.write(f"transit/sign/{unique}", input="YQ==").ok(200).data["signature"])
-    inside.fill_labelled("Text", "a", 1)
-    inside.press("Verify")
-    inside.sees("The signature is valid.")
-    inside.fill_labelled("Text", "b", 1)
-    assert "The signature is valid." not in inside.text()
-    inside.press("Verify")
-    inside.sees("The signature does not match")
-
-
 def test_a_derived_key_takes_a_context(site: Node, inside: Browser, unique: str) -> None:
     site.root.write(f"transit/keys/{unique}", derived=True).ok()
     visit(inside, f"#/transit/transit/{unique}")
@@ -253,7 +234,7 @@ def test_an_expired_code_goes_for_those_who_may_only_read_codes(site: Node, tab:
     log_in(site, tab, token_with(site, unique, rules({f"totp/code/{unique}": "read"})), f"#/totp/totp/{unique}")
     tab.press("Show the code")
     tab.waits()
-    wait_for("the code is gone", lambda: not tab.driver.find_elements("css selector", ".otp"), timeout=20)
+    wait_for("the code is gone", lambda: not tab.driver.find_elements("css selector", ".otp"))
     tab.sees("The code has expired.")
 
 

@@ -34,7 +34,8 @@ def test_who_may_write_a_secret_but_not_read_it_is_warned_before_overwriting_it(
     site.root.write("secret/data/unseen", data={"a": "1", "b": "2"}).ok()
     enters("writer", 'path "secret/data/*" { capabilities = ["create", "update"] }')
     visit(tab, "#/kv/secret/unseen")
-    tab.sees("permission denied")
+    tab.sees("Its values are not shown: you may not read")
+    assert tab.driver.find_elements("css selector", ".notice.bad") == []
     assert not {"Edit", "Save"} & set(tab.text().split("\n")) and "nothing to read" not in tab.text()
     visit(tab, "#/kv/secret/unseen?edit=1")
     tab.sees("You may not read this secret")
