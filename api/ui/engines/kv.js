@@ -12,7 +12,7 @@ import {editPage, newPage, replacePage} from "./kv/edit.js";
 import {folderPage, moving, trail} from "./kv/folder.js";
 import {handover} from "./kv/handover.js";
 import {movePage} from "./kv/move.js";
-import {storeOf} from "./kv/store.js";
+import {storeAt} from "./kv/store.js";
 import {by, restoration, undoing, versionsPage} from "./kv/versions.js";
 
 function deletedView(store, path, secret) {
@@ -91,8 +91,8 @@ async function secretPage(store, path, query) {
   return [top, views, secret.data ? valuesView(store, path, secret) : deletedView(store, path, secret), customView(store, path, secret)];
 }
 
-export default async function kvPage(place, query) {
-  const store = await storeOf(place);
+export default function kvPage(place, query, mount) {
+  const store = storeAt(mount.path, mount);
   const path = place.slice(store.mount.length);
   if (query.new) return newPage(store, path);
   if (query.beside) return comparePage(store, path);

@@ -127,7 +127,7 @@ def test_an_error_stands_at_its_field_even_a_folded_one_and_the_input_stays(site
     visit(inside, "#/paths/pki/?at=/roles/{name}&verb=post")
     inside.press("Create")
     inside.sees('Fill in "Name".')
-    inside.fill(name="typo")
+    inside.fill(name="typo", allowed_domains="example.com")
     inside.driver.execute_script("arguments[0].value = 'soon'", field(inside, "not_before_duration"))
     inside.press("Create")
     inside.sees("Enter a duration")

@@ -3,7 +3,7 @@
 import {Refused, write} from "../../base/api.js";
 import {go, h, link} from "../../base/dom.js";
 import {secretsBelow} from "../../base/finder.js";
-import {form} from "../../base/form.js";
+import {exists, form} from "../../base/form.js";
 import {text} from "../../base/inputs.js";
 import {longTable} from "../../base/list.js";
 import {announce} from "../../base/messages.js";
@@ -43,7 +43,15 @@ async function moveFolder(store, folder, typed, progress) {
   return go(link("kv", to));
 }
 
-export function movePage(store, path) {
+/** False if the token may not find out. */
+async function isAbsent(store, path) {
+  if (!path.endsWith("/")) return await exists(store.above(path)) === false;
+  const {names, refused} = await store.list(path);
+  return names.length === 0 && !refused;
+}
+
+export async function movePage(store, path) {
+  if (await isAbsent(store, path)) throw new Error(`There is nothing to move at ${store.mount}${path}.`);
   const from = store.mount + path, isFolder = path.endsWith("/"), {trail: above, title} = trail(store.mount, path);
   const progress = h("progress", {hidden: true, ariaLabel: "Secrets moved"});
   return [
