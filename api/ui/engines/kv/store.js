@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // A common interface to secrets with and without versions.
 import {ask, each, names, orElse, read, remove, Refused, write} from "../../base/api.js";
+import {now} from "../../base/clock.js";
 import {mergePatch} from "../../base/json.js";
 import {folderListing} from "../../base/list.js";
+import {usableMount} from "../../base/mount.js";
 
 /** Resolves to {answer}, where `answer` is null if nothing exists. Adds `refused`, the error, if the token lacks permission. */
 const found = asking => asking.then(answer => ({answer}), error => {
@@ -38,8 +40,10 @@ class Plain {
   }
 }
 
+const CLOCK_ERROR_MS = 5000; // now() may lag a little, and a version that was just deleted must count as deleted
+
 /** A version that is scheduled for deletion already has a deletion_time, which lies in the future. */
-const isDeleted = ({deletion_time: time}) => Boolean(time) && Date.parse(time) <= Date.now();
+const isDeleted = ({deletion_time: time}) => Boolean(time) && Date.parse(time) <= now() + CLOCK_ERROR_MS;
 
 /**
  * A store with versions. read() returns {data, version, current, custom, versions: [{version, created_time, isDeleted,
@@ -82,21 +86,12 @@ class Versioned extends Plain {
   }
 }
 
-/**
- * Looks up the mount of a path. A refusal is reported for the mount's contents, because the user needs a rule for those and not
- * for this lookup.
- */
-const mountOf = place => read(`sys/internal/ui/mounts/${place}`).catch(error => {
-  if (!(error instanceof Refused && error.status === 403)) throw error;
-  throw new Refused(403, {errors: ["permission denied"]}, {method: "SEE", path: place.replace(/\/.*/, "/*")});
-});
-
 /** Returns the store for a mount such as "secret/", given its entry from sys/internal/ui/mounts. */
 export const storeAt = (mount, {type, options}) => (type === "kv" && options?.version === "2" ? new Versioned(mount) : new Plain(mount));
 
 export async function storeOf(place) {
-  const {data} = await mountOf(place);
-  return storeAt(data.path, data);
+  const mount = await usableMount(place);
+  return storeAt(mount.path, mount);
 }
 
 /**
