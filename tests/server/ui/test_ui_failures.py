@@ -46,16 +46,14 @@ window.fetch = async (address, options) => {
   if (!answer) throw new TypeError("Failed to fetch");
   return new Response(answer[2], {status: answer[0], headers: {"Content-Type": answer[1]}});
 };"""
-SURVEY = """const [pages, done] = arguments, main = document.querySelector("main"), seen = {};
-for (const page of pages) {
-  const before = window.failed;
+SURVEY = """const [page, done] = arguments, main = document.querySelector("main"), before = window.failed;
+(async () => {
   history.pushState(null, "", `#/${page}`);
   dispatchEvent(new Event("hashchange"));
   while (main.ariaBusy) await new Promise(resolve => setTimeout(resolve, 5));
   const actions = [...main.querySelectorAll("button, a.button")].filter(one => one.checkVisibility()).map(one => one.textContent);
-  seen[page] = {text: main.innerText, actions, hasFailed: window.failed > before, complains: Boolean(main.querySelector(".notice:is(.bad, .warn), .empty"))};
-}
-done(seen);"""
+  done({text: main.innerText, actions, hasFailed: window.failed > before, complains: Boolean(main.querySelector(".notice:is(.bad, .warn), .empty"))});
+})();"""
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -69,7 +67,7 @@ def mounts(site: Node) -> None:
 
 
 def survey(browser: Browser, pages: list[str]) -> dict[str, Any]:
-    return dict(browser.driver.execute_async_script(f"(async (...given) => {{ {SURVEY.replace('arguments', 'given')} }})(...arguments)", pages))
+    return {page: browser.driver.execute_async_script(SURVEY, page) for page in pages}
 
 
 def faults(seen: dict[str, Any]) -> str:

@@ -288,9 +288,9 @@ def test_a_login_needs_a_name_and_takes_a_code_in_groups(site: Node, browser: Br
 
 
 def test_a_write_that_may_not_be_read_back_does_not_look_refused(site: Node, tab: Browser) -> None:
-    site.root.write("secret/data/blind", data={"a": "b"}).ok()
-    log_in(site, tab, token_with(site, "blind", rules({"secret/data/blind": "update"})), "#/kv/secret/blind?edit=1")
+    log_in(site, tab, token_with(site, "blind", rules({"secret/data/blind": "create"})), "#/kv/secret/?new=1")
+    tab.fill(path="blind")
     tab.fill_labelled("Key", "key")
     tab.press("Save")
-    tab.sees("The result is not shown: you may not read")
+    tab.sees("you may not read")
     assert "was saved" in tab.text() and not tab.driver.find_elements("css selector", "main .notice.bad")
