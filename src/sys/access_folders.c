@@ -16,8 +16,10 @@
 #include "core/records/policy_advice/policy_survey.h"
 #include "sys/access_review.h"
 
-#define PATHS_MAX   32
-#define ENTRIES_MAX 200000 /* in one response */
+#define PATHS_MAX        32
+#define ENTRIES_MAX      200000 /* in one response */
+#define SCOPE_CACHE_MAX  (16 << 20)
+#define FOLDER_CACHE_MAX (48 << 20)
 
 struct folder_review {
     struct review *review;
@@ -55,13 +57,24 @@ static bool has_endpoint(const struct area *area, const struct request *request)
            (request->route != NULL && request->route->help != NULL && request->operation == area->operation);
 }
 
+static bool is_open_role(const struct principal *principal)
+{
+    return principal->kind == PRINCIPAL_ROLE && principal_is_generic(principal);
+}
+
+/* Apart from its rules, only this matters of a principal: a token without an entity cannot ask for approval. */
+static uint32_t variant_of(const struct principal *principal)
+{
+    return is_open_role(principal) + 2u * (principal->kind == PRINCIPAL_TOKEN && principal->token.entity_id[0] == '\0');
+}
+
 static int decide_probe(const struct hearing *hearing, const struct area *area, const struct probe *probe,
                         struct finding *ret_finding)
 {
     struct principal *principal = hearing->principal;
     struct request *request = probe->request;
-    bool is_open_role = principal->kind == PRINCIPAL_ROLE && principal_is_generic(principal);
-    json_t *(*describe)(const struct acl_decision *) = is_open_role ? describe_possible_access : describe_access;
+    json_t *(*describe)(const struct acl_decision *) =
+        is_open_role(principal) ? describe_possible_access : describe_access;
     ret_finding->has_endpoint = has_endpoint(area, request);
     request->operation = area->operation;
     if (area->is_second_path) { /* an empty body would say that it is about a new thing */
@@ -110,7 +123,7 @@ static int find_entries(struct folder_review *folders, struct hearing hearing, j
                                   .namespace_path = hearing.page->namespace->path,
                                   .decide = decide,
                                   .arg = &hearing,
-                                  .variant = 2 * principal->kind + (principal->token.entity_id[0] != '\0'),
+                                  .variant = variant_of(principal),
                                   .wants_any = !is_named(folders->review, principal)};
     return survey_run(&survey, ret_entries);
 }
@@ -292,7 +305,8 @@ static int visit_namespaces(struct request *req, struct folder_review *folders)
 
 int review_folders(struct request *req, struct review *review)
 {
-    struct folder_review folders = {review, {req, 0, review->unknown}, {json_object()}, {json_object()}};
+    struct folder_review folders = {
+        review, {req, 0, review->unknown}, {json_object(), SCOPE_CACHE_MAX}, {json_object(), FOLDER_CACHE_MAX}};
     request_own(req, folders.by_scope.results);
     request_own(req, folders.by_folder.results);
     review_add_unknown(review,

@@ -13,7 +13,6 @@
 #include "core/records/policy_advice/policy_explain.h"
 #include "core/records/policy_advice/policy_scope_private.h"
 
-#define CACHE_MAX   (32 << 20) /* bytes, about */
 #define ENTRY_SIZE  1024
 #define FOLDERS_MAX 256 /* each is compared with every rule */
 /* On these routes, a rule may grant a path outside its region, or none is needed. */
@@ -58,7 +57,7 @@ static void put_key(const struct survey *survey, struct buf *key)
 /* Takes over the reference. */
 static void cache_result(struct survey_cache *cache, const struct buf *key, json_t *result)
 {
-    if (cache->size > CACHE_MAX) {
+    if (cache->size > cache->size_max) {
         json_object_clear(cache->results);
         cache->size = 0;
     }

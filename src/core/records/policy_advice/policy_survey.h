@@ -13,8 +13,8 @@ struct finding {
 
 /* Results, by all that they depend on. Two ACLs get the same one if they differ only outside its scope. */
 struct survey_cache {
-    json_t *results; /* an object, which the caller creates and releases */
-    size_t size;     /* bytes, about */
+    json_t *results;       /* an object, which the caller creates and releases */
+    size_t size_max, size; /* bytes, about */
 };
 
 struct survey {
