@@ -76,7 +76,7 @@ def test_leases_are_found_by_whom_they_are_for_and_revoked(site, inside):
     inside.fill_labelled("Filter by role, holder or path", "dora")
     inside.press("Logins of dora")
     inside.press("Revoke")
-    inside.confirm("Revoke", "lessees-dora")
+    inside.confirm("Revoke", "of dora?")
     badges = "return [...document.querySelectorAll('.badge')].map(badge => badge.textContent)"  # the filter of states has the word too
     wait_for("the row says so", lambda: "revoked" in inside.driver.execute_script(badges))
     assert site.client(token).read("auth/token/lookup-self").status == 403
