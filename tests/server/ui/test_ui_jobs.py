@@ -227,10 +227,14 @@ def test_the_clusters_page_says_what_needs_looking_at(site, inside):
     inside.sees("Choose a snapshot file first")
 
 
-@pytest.mark.parametrize("page", ["leases", "policies", "cluster", "policies/x", "people/entity/x", "pki/closed/", "aws/closed/", "transit/closed/"])
+@pytest.mark.parametrize("page", ["leases", "policies", "cluster", "policies/x", "people/entity/x", "pki/closed-pki/", "aws/closed-aws/", "transit/closed-transit/"])
 def test_who_may_not_do_something_is_told_what_to_ask_for(site, tab, enters, page):
-    site.root.write("sys/mounts/closed", type="kv")
-    enters("hardly", 'path "closed/nothing" { capabilities = ["read"] }')
+    kind, _, mount = page.partition("/")
+    if mount.startswith("closed-"):
+        site.root.write(f"sys/mounts/closed-{kind}", type=kind).ok()
+    if kind == "pki":
+        site.root.write("closed-pki/root/generate/internal", common_name="Root", key_type="ec").ok()
+    enters("hardly", f'path "closed-{kind}/nothing" {{ capabilities = ["read"] }}')
     visit(tab, f"#/{page}")
     tab.sees("permission denied")
     tab.press("What to ask an administrator for")
