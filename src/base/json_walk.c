@@ -16,7 +16,7 @@ static void fail_walk(struct json_walk *walk)
 }
 
 /* The next character that is not a blank; 0 at the end. */
-static char peek(struct json_walk *walk)
+static inline char peek(struct json_walk *walk)
 {
     for (; walk->at < walk->end; walk->at++)
         if ((unsigned char)*walk->at > ' ')
@@ -24,7 +24,7 @@ static char peek(struct json_walk *walk)
     return '\0';
 }
 
-static bool take_if(struct json_walk *walk, char c)
+static inline bool take_if(struct json_walk *walk, char c)
 {
     bool is_next = peek(walk) == c;
     walk->at += is_next;
@@ -85,15 +85,26 @@ bool json_walk_bool(struct json_walk *walk)
     return false;
 }
 
+static bool is_escaped(const char *start, const char *quote)
+{
+    const char *at = quote;
+    while (at > start && at[-1] == '\\')
+        at--;
+    return (quote - at) % 2 != 0;
+}
+
 struct json_span json_walk_string(struct json_walk *walk)
 {
     json_walk_take(walk, '"');
     const char *start = walk->at, *at = start;
-    while (at < walk->end && *at != '"')
-        at += *at == '\\' && at + 1 < walk->end ? 2 : 1;
-    walk->at = at;
-    json_walk_take(walk, '"');
-    return (struct json_span){start, walk->failed ? 0 : (size_t)(at - start)};
+    while ((at = memchr(at, '"', (size_t)(walk->end - at))) != NULL && is_escaped(start, at))
+        at++;
+    if (at == NULL) {
+        fail_walk(walk);
+        return (struct json_span){start, 0};
+    }
+    walk->at = at + 1;
+    return (struct json_span){start, (size_t)(at - start)};
 }
 
 static bool ends_value(char c)

@@ -27,7 +27,7 @@ static void check_skimming(struct log_entry *entry, const char *line, size_t len
         return;
     struct string_set set = {.members = json_object()};
     string_set_add(&set, entry->entity_id);
-    if (!skim_mentions(text, (const struct string_set *[]){&set, NULL}))
+    if (!skim_mentions(text, &set))
         abort();
     json_decref(set.members);
 }

@@ -8,12 +8,6 @@
 #define TOKEN_CREATE "auth/token/create"
 #define UNWRAP       "sys/wrapping/unwrap"
 
-static void add_names(struct log_client *client, const json_t *names)
-{
-    for (size_t i = 0; i < json_array_size(names); i++)
-        string_set_add(&client->names, cli_text(json_array_get(names, i)));
-}
-
 void log_client_init(struct log_client *client, struct cli *cli, struct coverage *coverage)
 {
     *client = (struct log_client){.cli = cli,
@@ -22,9 +16,7 @@ void log_client_init(struct log_client *client, struct cli *cli, struct coverage
                                   .display_names = option_list(cli, "display-name"),
                                   .logins = cli_keep(cli, json_array()),
                                   .related = cli_keep(cli, json_object()),
-                                  .names.members = cli_keep(cli, json_object()),
                                   .tokens.members = cli_keep(cli, json_object())};
-    add_names(client, client->display_names);
 }
 
 /* ---- Asking the server ---- */
@@ -82,10 +74,7 @@ int log_client_add_entity(struct log_client *client, const char *text)
     }
     bool is_known = json_object_size(json_map_at(found, "entities")) > 0 ||
                     (json_object_size(json_map_at(found, "related")) > 0 && !entity_is_id(text));
-    int code = rc == OK && is_known ? add_found(client, text, found) : add_record(client, text);
-    add_names(client, client->entities);
-    add_names(client, client->logins);
-    return code;
+    return rc == OK && is_known ? add_found(client, text, found) : add_record(client, text);
 }
 
 /* ---- Entries ---- */
@@ -163,11 +152,21 @@ bool log_client_is_any(const struct log_client *client)
     return json_array_size(client->entities) + json_array_size(client->display_names) == 0;
 }
 
-/* An empty name matches the entries that have none. */
+static bool contains_any(struct json_span text, const json_t *names)
+{
+    for (size_t i = 0; i < json_array_size(names); i++) {
+        const char *name = cli_text(json_array_get(names, i));
+        if (memmem(text.text, text.len, name, strlen(name)) != NULL)
+            return true;
+    }
+    return false;
+}
+
+/* A client has few names, but may have created thousands of tokens. */
 bool log_client_is_mentioned(const struct log_client *client, const struct log_entry *entry)
 {
-    const struct string_set *sets[] = {&client->names, &client->tokens, NULL};
-    return string_set_has(&client->names, "") || skim_mentions(entry->text, sets);
+    return contains_any(entry->text, client->entities) || contains_any(entry->text, client->display_names) ||
+           contains_any(entry->text, client->logins) || skim_mentions(entry->text, &client->tokens);
 }
 
 bool log_client_matches(struct log_client *client, struct log_entry *entry)

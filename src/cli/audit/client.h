@@ -13,7 +13,6 @@ struct log_client {
     json_t *entities, *display_names;
     json_t *logins;           /* the display names that the entities log in with */
     json_t *related;          /* ID → title of the entities that may be the same person */
-    struct string_set names;  /* the entities, display names and logins together */
     struct string_set tokens; /* tokens and accessors, as logged, that the clients created or unwrapped */
 };
 

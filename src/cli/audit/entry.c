@@ -6,7 +6,7 @@
 #include "cli/audit/skim.h"
 
 #define ENTRY_START  "{\"auth\":"
-#define ENTRY_TAIL   ",\"sequence\":" /* after it come only the time and the type */
+#define ENTRY_TAIL   ",\"sequence\":" /* after it come only the time, the timing and the type */
 #define ATTEMPTS_MAX 8                /* attempts to find an entry after a torn one on the same line */
 #define VALUES_MAX   (1 << 22)
 
@@ -107,6 +107,15 @@ static void clear_strings(struct log_entry *entry, const struct member *member)
             clear_strings(entry, member->members);
 }
 
+/* A copy of this is cheaper than a walk through the tables for each line. A search has only one thread. */
+static const struct log_entry *blank_entry(void)
+{
+    static struct log_entry blank;
+    if (blank.type == NULL)
+        clear_strings(&blank, entry_members);
+    return &blank;
+}
+
 static const char *read_string(struct log_entry *entry, struct json_walk *walk)
 {
     struct json_span span = json_walk_string(walk);
@@ -147,8 +156,9 @@ static bool read_entry(struct log_entry *entry, struct json_span text, size_t of
 {
     struct json_walk walk = json_walk_of(text.text + offset, text.len - offset);
     log_entry_close(entry);
-    *entry = (struct log_entry){.text = text, .is_skimmed = offset > 0};
-    clear_strings(entry, entry_members);
+    *entry = *blank_entry();
+    entry->text = text;
+    entry->is_skimmed = offset > 0;
     read_members(entry, &walk, text.text[offset], entry_members);
     entry->path = arena_join(&entry->arena, entry->namespace, entry->local_path, NULL);
     entry->time_ns = clock_parse_rfc3339(entry->time);
@@ -169,14 +179,27 @@ bool log_entry_parse(struct log_entry *entry, const char *line, size_t len)
     return false;
 }
 
+/* Returns the offset of the last ENTRY_TAIL that an object follows, or 0. */
+static size_t find_tail(struct json_span text)
+{
+    size_t tail_len = strlen(ENTRY_TAIL), len = text.len;
+    for (const char *brace; (brace = memrchr(text.text, '{', len)) != NULL;) {
+        len = (size_t)(brace - text.text);
+        if (len > tail_len && memcmp(brace - tail_len, ENTRY_TAIL, tail_len) == 0)
+            return len - tail_len;
+    }
+    return 0;
+}
+
 bool log_entry_skim(struct log_entry *entry, const char *line, size_t len)
 {
-    const char *start = memchr(line, '{', len), *last = memrchr(line, '{', len);
-    size_t to_last = start != NULL ? (size_t)(last - start) : 0, tail_len = strlen(ENTRY_TAIL);
-    if (to_last <= tail_len || start[1] != '"' || memcmp(last - tail_len, ENTRY_TAIL, tail_len) != 0)
+    const char *start = memchr(line, '{', len);
+    if (start == NULL)
         return false;
     struct json_span text = {start, (size_t)(line + len - start)};
-    return skim_is_plain(text) && read_entry(entry, text, to_last - tail_len) && entry->sequence.number > 0;
+    size_t tail = find_tail(text);
+    return tail > 0 && start[1] == '"' && skim_is_plain(text) && read_entry(entry, text, tail) &&
+           entry->sequence.number > 0;
 }
 
 void log_entry_close(struct log_entry *entry)

@@ -75,25 +75,14 @@ static uint64_t quotes_in(const char *bytes, size_t len)
     return (EACH_BYTE(0x80) - (le64toh(word) ^ EACH_BYTE('"'))) & EACH_BYTE(0x80);
 }
 
-static bool is_in_any(const struct string_set *const *sets, const char *text, size_t len)
-{
-    for (; *sets != NULL; sets++)
-        if (((*sets)->lengths & length_bit(len)) != 0 && json_object_getn((*sets)->members, text, len) != NULL)
-            return true;
-    return false;
-}
-
 /* What stands between two strings is looked up too, which is harmless and saves a branch. */
-bool skim_mentions(struct json_span text, const struct string_set *const *sets)
+bool skim_mentions(struct json_span text, const struct string_set *set)
 {
-    uint64_t lengths = 0;
     size_t start = 0;
-    for (size_t i = 0; sets[i] != NULL; i++)
-        lengths |= sets[i]->lengths;
-    for (size_t at = 0; at < text.len; at += sizeof(uint64_t))
+    for (size_t at = 0; set->lengths != 0 && at < text.len; at += sizeof(uint64_t))
         for (uint64_t quotes = quotes_in(text.text + at, text.len - at); quotes != 0; quotes &= quotes - 1) {
-            size_t end = at + (size_t)__builtin_ctzll(quotes) / CHAR_BIT;
-            if ((lengths & length_bit(end - start)) != 0 && is_in_any(sets, text.text + start, end - start))
+            size_t end = at + (size_t)__builtin_ctzll(quotes) / CHAR_BIT, len = end - start;
+            if ((set->lengths & length_bit(len)) != 0 && json_object_getn(set->members, text.text + start, len) != NULL)
                 return true;
             start = end + 1;
         }

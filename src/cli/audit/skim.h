@@ -19,7 +19,7 @@ bool string_set_has(const struct string_set *set, const char *text);
  * quotes as they are, and it is neither cut off nor begun in the middle.
  */
 bool skim_is_plain(struct json_span text);
-/* Whether a string of a plain text, be it a name or a value, is in one of the sets. NULL ends their list. */
-bool skim_mentions(struct json_span text, const struct string_set *const *sets);
+/* Whether a string of a plain text, be it a name or a value, is in the set. */
+bool skim_mentions(struct json_span text, const struct string_set *set);
 
 #endif

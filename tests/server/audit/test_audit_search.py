@@ -253,6 +253,13 @@ def test_skipping_the_lines_that_cannot_match_changes_no_result_and_hides_no_dam
         assert scene.search(*options, files=pipe, stdin=log) == scene.search(*options, files=pipe, stdin=parsed), (seed, options)
 
 
+def test_the_requests_of_others_are_not_parsed(scene: Scene) -> None:
+    """Each line loses a colon, which only parsing can notice."""
+    lines = [line.replace('"request":{', '"request"{') for line in busy_log(scene) if line.isascii() and "\\" not in line]
+    coverage = scene.search("-display-name=nobody", "-requests", files=[pathlib.Path("-")], stdin="\n".join(lines))["coverage"]
+    assert (coverage["entries"], coverage["skipped_lines"]) == (len(lines), 0)
+
+
 def test_a_mistake_is_not_taken_for_an_empty_result(scene: Scene) -> None:
     for argument, words in {"-since=2026": "not a time", "-since=01/02/2026": "not a time", "-entity=nobody": "No entity", "-entity=": "empty",
                             "-unused=sys": "kv engine", "absent.log": "cannot open"}.items():
