@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """How many instructions each request of `cpu` costs the server, counted by valgrind. Run it with `run.sh instructions`.
 
-Unlike times, the figures do not depend on the processor's speed, and show what a change of the code has done. Each is the median
+Unlike times, the figures do not depend on the processor's speed, and show what a change of the code has done. Each is the least
 of several batches, which leaves out work that the node does now and then, such as writing the state file. The kernel is not
 counted. SHA-256 counts for more than it costs, since valgrind lacks the processor's instructions for it. --keep leaves valgrind's
 files, for callgrind_annotate."""
 import argparse
+import concurrent.futures
 import contextlib
 import http.client
 import itertools
@@ -13,7 +14,6 @@ import pathlib
 import re
 import shutil
 import ssl
-import statistics
 import subprocess
 import sys
 import tempfile
@@ -31,6 +31,8 @@ from sections import publish
 KEYS = 50
 ADDRESS_SPACE = 64 << 30  # the server then chooses maps that valgrind has room for
 WARM = 11 * KEYS  # requests before the first that counts: a write costs more once a secret has its ten versions
+# Valgrind counts "rep stosb" once for each byte, so a block that grows past glibc's threshold would seem to cost thousands more.
+NO_STRING_INSTRUCTIONS = "GLIBC_TUNABLES=glibc.cpu.x86_rep_stosb_threshold=0x7fffffff:glibc.cpu.x86_rep_movsb_threshold=0x7fffffff"
 WARM_S = 15  # at most
 BATCH_INSTRUCTIONS = 100_000_000
 REVOKED = 1000
@@ -102,7 +104,7 @@ def thousands(counter: Counter, ask: Callable[[int], None], name: str, options: 
     requests = min(options.requests, int(BATCH_INSTRUCTIONS / cost))
     counts = [each(requests) for _ in range(options.batches)] if requests else [cost]
     say(f"{name}: " + " ".join(f"{count / 1000:.1f}" for count in counts))
-    return statistics.median(counts) / 1000
+    return min(counts) / 1000
 
 
 def measure_row(site: Site, counter: Counter, name: str, options: argparse.Namespace) -> str:
@@ -116,7 +118,7 @@ def measure_row(site: Site, counter: Counter, name: str, options: argparse.Names
 
 def column(binary, options, folder):
     folder.mkdir(exist_ok=True)
-    launcher = ["prlimit", f"--as={ADDRESS_SPACE}", "valgrind", "--tool=callgrind", "--instr-atstart=no", f"--callgrind-out-file={folder}/callgrind"]
+    launcher = ["env", NO_STRING_INSTRUCTIONS, "prlimit", f"--as={ADDRESS_SPACE}", "valgrind", "--tool=callgrind", "--instr-atstart=no", f"--callgrind-out-file={folder}/callgrind"]
     with contextlib.ExitStack() as stack:
         services = stack.enter_context(contextlib.ExitStack())
         bed = Bed(Coffer, 1, folder, options.audit, binary=binary, launcher=launcher)
@@ -127,8 +129,9 @@ def column(binary, options, folder):
 
 def measure(options, folder):
     programs = {"Coffer": None} | {released.VERSIONS[commit]: str(released.cached(commit, released.OPTIMIZED)) for commit in options.releases}
-    columns = [column(binary, options, folder / name) for name, binary in programs.items()]
-    publish("instructions", [f"One node; one connection at a time; the medians of {options.batches} batches of up to {options.requests} requests.",
+    with concurrent.futures.ThreadPoolExecutor() as threads:
+        columns = list(threads.map(lambda name: column(programs[name], options, folder / name), programs))
+    publish("instructions", [f"One node; one connection at a time; the least of {options.batches} batches of up to {options.requests} requests.",
                              "Thousands of instructions per request:", "", f"| request | {' | '.join(programs)} |", "|---|" + "--:|" * len(programs),
                              *(f"| {' | '.join(row)} |" for row in zip(options.rows, *columns))])
 
@@ -136,7 +139,7 @@ def measure(options, folder):
 def arguments():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--requests", type=int, default=100, help="in each batch")
-    parser.add_argument("--batches", type=int, default=7, help="of each kind of request")
+    parser.add_argument("--batches", type=int, default=5, help="of each kind of request")
     parser.add_argument("--rows", nargs="+", default=[""], metavar="TEXT", help="only the rows whose name contains one of these")
     parser.add_argument("--releases", nargs="+", default=[], metavar="COMMIT", help="earlier releases to build and measure too")
     parser.add_argument("--audit", action="store_true", help="with an audit file")

@@ -35,7 +35,7 @@ async function loginMethodPage(path, method) {
 
 /** given: "ldap/", with or without its slash, or "" for all. */
 export default async function loginsPage(given) {
-  const path = given && given.replace(/\/?$/, "/"), {auth} = await mounts();
+  const path = given.replace(/([^/])$/, "$1/"), {auth} = await mounts();
   if (path && !auth[path]) throw new Error(`There is no login method ${path}, or your policies allow nothing there.`);
   if (auth[path]?.tainted) await usableMount(`auth/${path}`); // throws, with the reason
   if (path) return loginMethodPage(path, auth[path]);

@@ -161,8 +161,8 @@ const char *subject_login_name(const struct mount *mount, const json_t *login)
 static const char *readable_name(struct request *req, const struct mount *mount, const json_t *login)
 {
     const char *name = subject_login_name(mount, login), *hint = json_str(login, "hint", NULL);
-    bool helps = hint != NULL && alias_is_public(mount) &&
-                 strcmp(text_at(json_list_at(login, "other_names"), 0), name) != 0;
+    bool helps =
+        hint != NULL && alias_is_public(mount) && strcmp(text_at(json_list_at(login, "other_names"), 0), name) != 0;
     return helps ? arena_printf(&req->arena, "%s (%s)", name, hint) : name;
 }
 
@@ -183,9 +183,9 @@ json_t *subject_describe(struct request *req, const struct subject *subject)
     json_t *logins = json_array();
     for (size_t i = 0; i < json_array_size(subject->logins); i++)
         json_array_append_new(logins, describe_login(req, json_array_get(subject->logins, i), !subject->has_aliases));
-    return owned(req, json_pack("{s:s, s:s, s:s*, s:s, s:O, s:O, s:o, s:b}", "entity_id", subject->id, "entity_name",
-                                json_str(subject->entity, "name", ""), "person_name", person_name(req, subject->id),
-                                "entity_namespace", req->namespace->path, "entity_ids", subject->ids,
-                                "former_entity_ids", subject->former_ids, "logins", logins, "entity_revoked",
-                                subject->is_revoked));
+    return owned(req,
+                 json_pack("{s:s, s:s, s:s*, s:s, s:O, s:O, s:o, s:b}", "entity_id", subject->id, "entity_name",
+                           json_str(subject->entity, "name", ""), "person_name", person_name(req, subject->id),
+                           "entity_namespace", req->namespace->path, "entity_ids", subject->ids, "former_entity_ids",
+                           subject->former_ids, "logins", logins, "entity_revoked", subject->is_revoked));
 }

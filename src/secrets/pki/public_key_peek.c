@@ -10,7 +10,7 @@
 #define ED25519_SIZE 32
 #define RSA_SIZE_MAX 2048 /* bytes of a modulus */
 
-#define BYTES(literal) literal, sizeof literal - 1
+#define BYTES(literal) literal, sizeof(literal) - 1
 #define EC_PUBLIC_KEY  "\x06\x07\x2a\x86\x48\xce\x3d\x02\x01"
 
 /* Returns the key's size in bits, or 0 if it is invalid or unusual. group is NULL but for EC. */

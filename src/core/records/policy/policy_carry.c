@@ -285,6 +285,18 @@ static void apply_first_path(const struct inquiry *inquiry, const struct route *
         compare_at_any_name(&comparison, verdict);
 }
 
+/* Without guards and closures only a narrower rule of each granting policy can travel, and `default` has none that may.
+ */
+static bool may_any_travel(const struct inquiry *inquiry, const struct acl_rule *grant)
+{
+    if (inquiry->acl->guards.n > 0 || inquiry->acl->n_closures > 0)
+        return true;
+    for (const struct grant *one = grant->grants; one < grant->grants + grant->n_grants; one++)
+        if ((one->capabilities & inquiry->capability) && strcmp(one->policy, "default") == 0)
+            return false;
+    return true;
+}
+
 /* The request's own route counts too: its first path is the one in which aliases have their usual spelling. */
 static void apply_first_paths(const struct inquiry *inquiry, const struct acl_rule *grant, struct acl_verdict *verdict)
 {
@@ -334,7 +346,8 @@ void apply_exceptions(struct inquiry inquiry, struct acl_verdict *verdict)
     arena_init(&scratch);
     inquiry.arena = &scratch;
     apply_same_path(&inquiry, inquiry.capability, verdict);
-    apply_first_paths(&inquiry, grant, verdict);
+    if (may_any_travel(&inquiry, grant))
+        apply_first_paths(&inquiry, grant, verdict);
     if (inquiry.job != NULL && inquiry.route != NULL)
         apply_job(&inquiry, grant, verdict);
     carry->read_as = carry->read_as != NULL ? arena_strdup(&inquiry.req->arena, carry->read_as) : NULL;
