@@ -78,25 +78,37 @@ bool skips_damaged(struct request *req, int rc, const char *path)
     return true;
 }
 
-/* `record` has the members that only some have, and is taken over. */
+/* Joins the lines between those of BEGIN and END. That is much cheaper than encoding the certificate again. */
+static json_t *base64_of_pem(const char *pem)
+{
+    struct buf text = BUF_INIT;
+    for (const char *line = strchr(pem, '\n'); line != NULL && line[1] != '-'; line = strchr(line + 1, '\n'))
+        buf_put(&text, line + 1, strcspn(line + 1, "\n"));
+    json_t *base64 = json_string(buf_str(&text));
+    buf_close(&text);
+    return base64;
+}
+
+/* `record` has "der" and the members that only some have, and is taken over. */
 static int store(struct request *req, X509 *certificate, const char *authority, json_t *record)
 {
     json_t *serial = serial_text(X509_get0_serialNumber(certificate));
     request_own(req, serial);
     const char *path = arena_join(&req->arena, "certs/", json_string_value(serial), NULL);
-    json_object_update_new(record, json_pack("{s:o, s:s}", "der", certificate_base64(certificate), "authority",
-                                             authority));
+    json_object_set_new(record, "authority", json_string(authority));
     return mount_put_new(req, path, record);
 }
 
 int certificate_store(struct request *req, X509 *certificate, const char *authority)
 {
-    return store(req, certificate, authority, json_object());
+    return store(req, certificate, authority, json_pack("{s:o}", "der", certificate_base64(certificate)));
 }
 
-int certificate_store_leaf(struct request *req, X509 *certificate, const char *authority, const char *lease_id)
+int certificate_store_leaf(struct request *req, X509 *certificate, const char *pem, const char *authority,
+                           const char *lease_id)
 {
-    json_t *record = json_pack("{s:I, s:s*}", "issued_s", (json_int_t)request_clock_s(req), "lease", lease_id);
+    json_t *record = json_pack("{s:o, s:I, s:s*}", "der", base64_of_pem(pem),
+                               "issued_s", (json_int_t)request_clock_s(req), "lease", lease_id);
     credential_set_creator(req, record);
     return store(req, certificate, authority, record);
 }

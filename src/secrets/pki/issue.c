@@ -60,7 +60,8 @@ static int give(struct request *req, const struct order *order, X509 *certificat
     if (rc == OK && has_lease)
         rc = grant_lease(req, order->role, certificate, data);
     if (rc == OK && !json_flag(order->role, "no_store", false))
-        rc = certificate_store_leaf(req, certificate, json_str(order->ca->issuer, "authority", ""),
+        rc = certificate_store_leaf(req, certificate, json_str(data, "certificate", ""),
+                                    json_str(order->ca->issuer, "authority", ""),
                                     has_lease ? lease_pending_id(req) : NULL);
     if (rc == OK)
         answer(req, data);

@@ -317,8 +317,11 @@ int64_t time_s(const ASN1_TIME *time);
 
 /* Stores a certificate so that it can be found and revoked. */
 int certificate_store(struct request *req, X509 *certificate, const char *authority) MUST_CHECK;
-/* Also notes its lease (or NULL) and its creator. A CA has none, so that revoking an entity never revokes a CA. */
-int certificate_store_leaf(struct request *req, X509 *certificate, const char *authority,
+/*
+ * Also notes its lease (or NULL) and its creator. A CA has none, so that revoking an entity never revokes a CA.
+ * `pem` is what certificate_pem() has returned for it.
+ */
+int certificate_store_leaf(struct request *req, X509 *certificate, const char *pem, const char *authority,
                            const char *lease_id) MUST_CHECK;
 extern const struct credential_store pki_credential_store;
 /* The record of one; ERR_NOTFOUND, unsaid. The request's. */
