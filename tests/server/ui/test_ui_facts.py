@@ -88,11 +88,11 @@ def test_the_list_of_leases_names_holders_only_to_who_may_look_them_up(site: Nod
 def test_an_application_is_called_by_its_role_and_has_that_roles_policies(site: Node, tab: Browser) -> None:
     logins(site, "billing", 1)
     log_in(site, tab, admin_token(site), "#/people")
-    tab.press("billing approle/")
+    tab.press("billing (approle) approle/")
     tab.sees("for-billing role billing at approle/")
     assert "incomplete" not in tab.text()
     log_in(site, tab, token_with(site, "helpdesk", rules({"identity/*": "read list"})), "#/people")
-    tab.press("billing approle/")
+    tab.press("billing (approle) approle/")
     tab.sees("You may not read auth/approle/role/billing")
 
 
