@@ -9,7 +9,6 @@ import pathlib
 import platform
 import re
 import shutil
-import ssl
 import subprocess
 import sys
 import tempfile
@@ -66,7 +65,8 @@ def commit() -> str:
 def conditions(is_busy: bool) -> str:
     """The cells of a row in the table of runs, after the benchmarks' names."""
     system = platform.freedesktop_os_release()["PRETTY_NAME"]
-    machine = f"{os.cpu_count()} cores of an {cpu_name()}, {system}, OpenSSL {ssl.OPENSSL_VERSION.split()[1]}"
+    openssl = subprocess.check_output(["pkg-config", "--modversion", "libcrypto"], text=True).strip()  # Python may have another
+    machine = f"{os.cpu_count()} cores of an {cpu_name()}, {system}, OpenSSL {openssl}"
     return " | ".join([time.strftime("%Y-%m-%d"), commit(), version(settings.bao_bin()), machine, "busy" if is_busy else "idle"])
 
 
