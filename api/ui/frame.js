@@ -36,7 +36,7 @@ const FEW = 12; // namespaces that the menu has room for
 const image = logo(); // made once: the frame is made anew for each page
 let me = null; // the session's token, as lookup-self returns it
 let below = []; // the children of the current namespace
-let loading = null; // {token, done}: the requests for both
+let loading = null; // {token, done}: the requests for `me` and `below`
 let renewing = null;
 
 const left = () => (Date.parse(me.expire_time) - now()) / 1000;
@@ -90,7 +90,7 @@ export async function refuseAway() {
   throw Object.assign(new Error(`You are logged in to the namespace ${home()}/, and this page is outside it.`), {link: [`Go to ${home()}/`, homeOf(home())]});
 }
 
-/** A token at its maximum TTL is asked about once more, and then left to expire. */
+/** If a renewal does not extend the token, it has reached its maximum TTL, and is not renewed again. */
 async function renew() {
   const before = me;
   await orElse(null, write("auth/token/renew-self"));

@@ -24,7 +24,7 @@
 #include "base/secret.h"
 
 #define NICENESS 19 /* not SCHED_IDLE, where a lock inside OpenSSL or malloc could be held five times as long */
-#define QUIET_MS 20 /* after a request has its key, so that it finishes before the refill begins */
+#define QUIET_MS 20 /* the refill waits this long after a request has its key, so that the request finishes first */
 #define CLOCK_STEP_MAX_MS 1000
 #define BITS_MAX          4096
 #define SIZES             3
@@ -33,7 +33,7 @@
 enum slot_state {
     SLOT_EMPTY,
     SLOT_FILLING,   /* owned by the pool's thread */
-    SLOT_CANCELLED, /* the same, but the key will be discarded */
+    SLOT_CANCELLED, /* owned by the pool's thread, which will discard the key */
     SLOT_READY,
     SLOT_CLAIMED, /* owned by the thread that takes or wipes the key */
 };
@@ -63,7 +63,7 @@ static struct {
     atomic_int n_requests;               /* calls of rsa_key_generate() in progress */
     atomic_int_least64_t quiet_until_ms; /* steady clock */
     atomic_uint_least64_t n_taken;
-    bool has_low_priority, has_fips; /* only for the thread */
+    bool has_low_priority, has_fips; /* only the pool's thread uses these */
     sem_t wake;
     pthread_t thread;
 } pool;
@@ -75,7 +75,7 @@ static bool slot_move(struct slot *slot, enum slot_state from, enum slot_state t
     return atomic_compare_exchange_strong(&slot->state, &from, to);
 }
 
-/* Only for the slot's owner. */
+/* Only the thread that owns the slot may call this. */
 static void slot_wipe(struct slot *slot)
 {
     secret_wipe(slot->key, sizeof *slot->key);
@@ -130,7 +130,9 @@ static bool slot_is_fresh(const struct slot *slot)
 
 /* ---- The thread that refills ---- */
 
-/* Keys that requests generate come first. A low priority cannot ensure that under a CPU quota, which all threads share.
+/*
+ * The refill pauses while a request generates a key. A low priority is not enough under a CPU quota, which all threads
+ * share.
  */
 static bool must_pause(void)
 {

@@ -172,7 +172,7 @@ static int check_entity(struct request *req, const char *id)
     return rc == ERR_NOTFOUND ? fail(req, ERR_INVALID, "no entity of this namespace has this ID") : rc;
 }
 
-/* Allowed is more than approval, which is more than a refusal. */
+/* Ranks an answer: 2 if the request is allowed, 1 if it needs approval, and 0 if it is refused. */
 static int rank_of(const json_t *answer)
 {
     return json_flag(answer, "allowed", false) ? 2 : json_str_is(answer, "reason", "needs_approval");

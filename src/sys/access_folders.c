@@ -62,7 +62,10 @@ static bool is_open_role(const struct principal *principal)
     return principal->kind == PRINCIPAL_ROLE && principal_is_generic(principal);
 }
 
-/* Apart from its rules, only this matters of a principal: a token without an entity cannot ask for approval. */
+/*
+ * Encodes what a decision depends on besides the principal's rules: whether it is an open role, and whether it is a
+ * token without an entity, which cannot ask for approval.
+ */
 static uint32_t variant_of(const struct principal *principal)
 {
     return is_open_role(principal) + 2u * (principal->kind == PRINCIPAL_TOKEN && principal->token.entity_id[0] == '\0');
@@ -77,7 +80,7 @@ static int decide_probe(const struct hearing *hearing, const struct area *area, 
         is_open_role(principal) ? describe_possible_access : describe_access;
     ret_finding->has_endpoint = has_endpoint(area, request);
     request->operation = area->operation;
-    if (area->is_second_path) { /* an empty body would say that it is about a new thing */
+    if (area->is_second_path) { /* an empty body would say that the request is about a new thing */
         json_decref(request->data);
         request->data = NULL;
     }
@@ -106,13 +109,13 @@ static int decide(const struct area *area, const char *path, void *arg, struct f
 
 /* ---- One principal ---- */
 
-/* Whoever is beyond the limit is only counted. */
+/* Whether the answer names this principal. Those beyond the limit for their kind are only counted. */
 static bool is_named(const struct review *review, const struct principal *principal)
 {
     return json_int(json_map_at(review->data, "counts"), principal_kind_name(principal->kind), 0) < review->limit;
 }
 
-/* The result is borrowed until the next call. */
+/* Surveys what one principal may do in the scope. The entries are borrowed until the next call. */
 static int find_entries(struct folder_review *folders, struct hearing hearing, json_t **ret_entries)
 {
     const struct principal *principal = hearing.principal;
@@ -128,7 +131,7 @@ static int find_entries(struct folder_review *folders, struct hearing hearing, j
     return survey_run(&survey, ret_entries);
 }
 
-/* An empty list for each policy that the entries name. */
+/* Returns a new object with an empty list for each policy that the entries name. */
 static json_t *policies_in(const json_t *entries)
 {
     json_t *origins = json_object();

@@ -163,7 +163,7 @@ int review_namespace(struct request *req, struct review *review, const char *pat
     struct acl *caller = NULL;
     size_t len;
     int rc = namespace_resolve(req, path, &namespace, &len);
-    if (rc != OK || len != strlen(path)) /* it was deleted meanwhile */
+    if (rc != OK || len != strlen(path)) /* the namespace was deleted meanwhile */
         return rc;
     if ((rc = policy_acl(req, req->token, NULL, &caller)) != OK)
         return rc;

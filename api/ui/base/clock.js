@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The server's clock. Times that the server reports must be compared with it, because the browser's clock may be wrong.
 const MAX_AGE_MS = 300000;
-const TOLERANCE_MS = 2000; // the server reports whole seconds, so a smaller difference says nothing
+const TOLERANCE_MS = 2000; // the server reports whole seconds, so a smaller difference is ignored
 
 let offset = 0;
 let last = null; // {time, done}: the latest comparison

@@ -44,7 +44,10 @@ function restoredNotice(element) {
     h("p", null, "Your unsaved changes were restored."), h("button", {type: "button", className: "quiet", onclick: discard}, "Discard them"));
 }
 
-/** Call it between keepDrafts() and restoreDrafts(). person: who is logged in now; null if nobody is, or if that is not known. */
+/**
+ * Discards the last person's drafts and unsaved secrets if another has logged in. Call it between keepDrafts() and restoreDrafts().
+ * person: who is logged in now; null if nobody is, or if that is not known.
+ */
 export function changePerson(person) {
   if (person && owner && person !== owner) {
     kept.clear();

@@ -20,7 +20,7 @@ async function walked(store, folder, told) {
   return [...here, ...below.flat()];
 }
 
-/** The paths of all secrets below a folder. told.hidden counts the folders that may not be listed, and told.onSome(paths) may get early parts. */
+/** The paths of all secrets below a folder. told.hidden counts the folders that may not be listed, and told.onSome(paths) may get some paths early. */
 export async function secretsBelow(store, folder, told) {
   try {
     return ((await read(store.above(folder), {scan: "true"}))?.data?.keys ?? []).filter(key => !key.endsWith("/")).map(key => folder + key);
@@ -38,7 +38,7 @@ function marked(name, word) {
 
 /** The names of the secrets in some places. onChange() is called whenever more is known. */
 class Names {
-  found = new Map(); // path → the same in lower case
+  found = new Map(); // path → the path in lower case
   hidden = 0; // folders that may not be listed
   failures = []; // [{place, error}]
   workers = 0;
@@ -70,7 +70,7 @@ class Names {
     this.hidden += told.hidden;
   }
   matching = words => [...this.found].filter(([, lower]) => words.every(word => lower.includes(word))).map(([path]) => path);
-  /** What a count of hits leaves out. */
+  /** Returns the words that follow the number of hits and say what has not been searched. */
   caveats() {
     const failed = this.failures.map(({place}) => place.store.mount + place.folder);
     return (this.workers > 0 ? ", still searching …" : "") + (this.hidden > 0 ? `; skipped ${counted(this.hidden, "folder")} that you may not list` : "")
@@ -78,7 +78,7 @@ class Names {
   }
 }
 
-/** What was typed on each page, for the browser's Back button. It stays in memory, and the history entry only has a mark. */
+/** Each page's search text, for the browser's Back button. The text stays in memory; the history entry only says that there is one. */
 const searches = new Map();
 const searchKey = () => `${session.token} ${location.hash}`;
 

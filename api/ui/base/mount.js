@@ -10,7 +10,7 @@ const listOf = path => (path.startsWith("auth/") ? ["Show the login methods", li
 
 const absent = (path, message) => Object.assign(new Error(message), {link: listOf(path)});
 
-/** The server refuses alike if a mount is missing, and if the token has no rights in it. Who may list all mounts can tell which. */
+/** The server gives the same refusal for a missing mount as for one without rights. The list of all mounts tells them apart, if it may be read. */
 async function explain(path, error) {
   if (!(error instanceof Refused && error.status === 403)) throw error;
   const isAuth = path.startsWith("auth/"), name = path.split("/").slice(0, isAuth ? 2 : 1).join("/"), list = isAuth ? "sys/auth" : "sys/mounts";

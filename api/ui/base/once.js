@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 // The guard for what the server shows only once: private keys, key shares, credentials and wrapped secrets. Until the user says
-// that such a thing is saved, it cannot leave the screen. Whatever removes it from its page, it moves to a tray above that page
-// and all later ones, and the browser asks before a reload. It is stored only in memory.
+// that such a value is saved, it stays on the screen. If its element is removed from the page, the element moves to a tray above
+// that page and all later ones. The browser asks before a reload, because the value is stored only in memory.
 import {h} from "./dom.js";
 import {session} from "./session.js";
 
-/** Stands above every page. With the class "locked", it hides what was obtained with a login. */
+/** The tray is shown above every page. With the class "locked", it hides what was obtained with a login. */
 export const tray = h("div", {className: "tray"});
 
-const unsaved = new Map(); // element → what it is, in words
+const unsaved = new Map(); // guarded element → its name in a sentence
 
-/** Moves what has lost its place into the tray. */
+/** Moves guarded elements that were removed from the page into the tray, and drops the tray's entries that are saved. */
 function rescue() {
   for (const fold of tray.querySelectorAll(":scope > details:not(:has([data-once]))")) fold.remove();
   for (const [element, what] of unsaved)
@@ -43,13 +43,13 @@ export function guarded(what, ...content) {
 export const shownOnce = (what, ...content) => guarded(what, content, h("div", {className: "actions once"},
   h("button", {type: "button", onclick: ({target}) => markSaved(target)}, "I have saved it"), h("small", null, "Until then, it stays in this tab.")));
 
-/** Like place.replaceChildren(), but what is not saved yet stays, below the new content. */
+/** Like place.replaceChildren(), but guarded elements stay, below the new content. */
 export const replaceResult = (place, ...content) => place.replaceChildren(...h("div", null, content, [...place.querySelectorAll("[data-once]")]).childNodes);
 
-/** Returns the names of all that is not saved yet. */
+/** Returns the names of the guarded elements that are not saved yet. */
 export const unsavedOnce = () => [...unsaved.values()];
 
-/** Discards what was obtained with a login. */
+/** Discards the guarded elements that were obtained with a login. */
 export function forgetOnce() {
   for (const element of [...unsaved.keys()].filter(one => one.dataset.once === "personal")) {
     markSaved(element);

@@ -9,8 +9,8 @@ const LOGGED_OUT = "loggedOut"; // if set, this tab does not adopt another tab's
 // Each logout gets a random ID, in localStorage. A tab keeps the ID that it saw at its login in sessionStorage, and so
 // notices a logout that happened while it showed another site.
 const LAST_LOGOUT = "lastLogout";
-const LOGIN = "login"; // a random ID, if the token is of a login on this page and can be revoked
-// In localStorage, where a tab also finds it after it has shown another site: the IDs of logins that others may depend on.
+const LOGIN = "login"; // the login's random ID; set only if the UI's own login made the token, and it can be revoked
+// The IDs of logins that others may depend on. They are in localStorage, where a tab also finds them after it has shown another site.
 const IN_USE = "loginsInUse";
 const IN_USE_MAX = 100;
 const REVOCATION_MS = 5000;

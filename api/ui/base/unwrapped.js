@@ -29,7 +29,7 @@ function valuesView({data, auth, wrap_info: wrapped, lease_id: leaseId}) {
   return hiddenValues(Object.fromEntries(entries), {open: isCredential || isVersion ? entries.map(([name]) => name).filter(name => NOT_SECRET.test(name)) : []});
 }
 
-/** Renders the response, with its secrets hidden. It cannot be had again, so it is guarded. */
+/** Renders the response, with its secrets hidden. It cannot be unwrapped again, so it is guarded (once.js). */
 export function unwrappedView(answer) {
   if (!(answer?.data ?? answer?.auth ?? answer?.wrap_info)) return answerView(answer);
   return shownOnce("the secret that you opened", answer.lease_id ? lease(answer) : null, valuesView(answer));

@@ -28,7 +28,7 @@ async function issueForm(mount, onIssued) {
   }));
 }
 
-/** Hidden from users who may only use the roles. */
+/** The list of roles is hidden from users who may only issue with them. */
 const rolesPanel = async mount => await may([`read ${mount}roles/*`, `write ${mount}roles/*`]) && namesPanel(await placeOf(mount, "/roles/{name}"));
 
 /** Checks for an issuer first, because the server would add a second root next to one that a colleague has just created. */
@@ -55,7 +55,7 @@ async function overview(mount) {
   }), action("All settings", link("paths", mount), {image: "sliders"})]});
   if (issuers.length === 0) return [top, beginning(mount)];
   const onIssued = async serial => {
-    const info = list.add && await detailsOf(mount, serial); // a role with no_store leaves none
+    const info = list.add && await detailsOf(mount, serial); // a role with no_store leaves no stored certificate
     if (info) list.add(serial, info);
   };
   const [list, issuing, roles] = await Promise.all([certificateList(mount), issueForm(mount, onIssued), rolesPanel(mount)]);

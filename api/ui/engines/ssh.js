@@ -9,7 +9,7 @@ import {action, button, copier, download, empty, head, notice, panel, table, whe
 import {ifAllowed, may} from "../base/rights.js";
 import {namespace} from "../base/session.js";
 
-const ROLES_READ_MAX = 50; // each takes a request
+const ROLES_READ_MAX = 50; // with more roles, none is read: each would take a request
 
 /** Returns the file name under which ssh looks for a key's certificate, such as id_ed25519-cert.pub. */
 const fileOf = key => `id_${/^(?:sk-)?(?:ssh-|ecdsa)?(ed25519|rsa|)/.exec(key)[1] || "ecdsa"}-cert.pub`;
@@ -25,7 +25,7 @@ async function authorityOf(mount) {
 
 const roleLink = (mount, role) => link("paths", mount, {at: "/roles/{role}", role});
 
-/** Leaves out the roles that are known not to sign users' keys. The list tells a role's type, but only the role whether it is for hosts. */
+/** Leaves out the roles that are known not to sign users' keys. The list has each role's type, but only a read shows that a role is just for hosts. */
 async function userRoles(mount, {names, refused}) {
   if (refused) return {names, refused};
   const info = await described(`${mount}roles`), signers = names.filter(name => info[name]?.key_type !== "otp");
@@ -34,7 +34,7 @@ async function userRoles(mount, {names, refused}) {
   return {names: signers.filter((_, n) => roles[n]?.data?.allow_user_certificates !== false)};
 }
 
-/** The button replaces the whole certificate, which is of no use afterwards. */
+/** After the revocation, a notice replaces the whole view of the certificate, which is of no use any more. */
 const revocation = (id, shown) => button("Revoke", async () => {
   await revokeAt("sys/leases/revoke", {lease_id: id});
   shown.replaceChildren(notice("", h("p", null, "The certificate was revoked. Servers refuse it once they have fetched the revocation list.")));
@@ -72,7 +72,7 @@ export default async function sshPage(mount) {
   const [roles, authority] = await Promise.all([listing(`${mount}roles`, [`${mount}sign/`]), authorityOf(mount)]);
   const hasNoRoles = roles.names.length === 0 && !roles.refused;
   const create = button("Create the authority", async () => {
-    // The server would replace an authority that a colleague has just created.
+    // The server refuses a second authority too, but its message advises deleting the one that a colleague has just created.
     if (await authorityOf(mount)) throw new Error(`Somebody else has created an authority in ${mount} meanwhile. Nothing was changed: reload the page.`);
     await write(`${mount}config/ca`, {key_type: "ed25519"});
     again();

@@ -47,7 +47,7 @@ function newPage(mount) {
   })];
 }
 
-/** A code is removed when it expires. Both times in the response are the server's. */
+/** A code is removed when it expires. `generated` and `expire_time` are both by the server's clock, so the browser's clock does not matter. */
 function codePanel(path) {
   const shown = h("div", {className: "actions", role: "status"});
   const show = async () => {

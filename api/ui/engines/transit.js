@@ -55,10 +55,10 @@ const TOOLS = {
   verify: ["supports_signing", {plain: "Text", signature: "Signature"}, ({plain, signature}) => ({input: toBase64(plain), signature: signature.trim()}), verdict],
 };
 
-/** The server creates a missing key for a user who may create it, but never with this type. An existing key ignores the type. */
+/** Keeps encrypt from creating a missing key: the server refuses this type for a new key, and ignores it for an existing one. */
 const NO_NEW_KEY = {type: "ecdsa-p256"};
 
-/** A policy may forbid the parameter. Then only a read of the key, just before, can tell that it exists. */
+/** Encrypts without creating the key. If a policy forbids `type`, a read of the key checks that it exists instead. */
 async function encrypt(path, body, keyPath) {
   if (!await may(`create ${path}`)) return write(path, body);
   return write(path, {...body, ...NO_NEW_KEY}).catch(async error => {
@@ -68,7 +68,7 @@ async function encrypt(path, body, keyPath) {
   });
 }
 
-/** A derived key needs a context. If the key may not be read, that is not known. */
+/** A derived key needs a context. If the key may not be read, it may be derived or not, so the input is optional. */
 const contextInput = key => (!key || key.derived) && exactText("context", "Context",
   {required: Boolean(key), help: key ? "This key derives another for each context. Enter it as text, not in base64" : "Only for a derived key"});
 

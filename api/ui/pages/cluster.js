@@ -74,7 +74,7 @@ export default async function clusterPage() {
     head("Cluster", {actions: action("Namespaces", link("namespaces"), {image: "folder"}), about: health.version && `${health.cluster_name}, version ${health.version}`}),
     await live(async () => {
       const [{data: state}, now] = await Promise.all([read("sys/storage/raft/autopilot/state", {findings: "true"}), healthNow()]);
-      const leadership = await leader(); // afterwards: the state may have waited for an election that this node has won
+      const leadership = await leader(); // asked last: the request for the state may have waited for an election that this node has won
       if (now.replication_dr_mode === "secondary") return again();
       const sites = now.replication_dr_mode === "primary" ? await siteStatus() : null;
       return [findingsView(state, quarantine, sites), nodesView(state, leadership), secondariesView(sites)];

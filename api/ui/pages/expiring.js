@@ -10,7 +10,7 @@ import {homeOf, namespace} from "../base/session.js";
 const PERIODS = {"7d": "7 days", "30d": "30 days", "90d": "90 days", "365d": "365 days"};
 const URGENT_MS = 7 * 86400000;
 
-/** The title of each kind, and the address of an item's own page. A kind needs no entry. */
+/** The title of each kind, and the address of an item's own page. A kind without an entry is shown by its name, with no link. */
 const KINDS = {
   issuer: ["Issuer", ({mount, id}) => link("paths", mount, {at: "/issuer/{issuer_ref}", issuer_ref: id})],
   certificate: ["Certificate", ({mount, id}) => link("pki", mount + id)],
@@ -27,7 +27,7 @@ const KINDS = {
 const kindOf = ({kind}) => KINDS[kind]?.[0] ?? kind;
 const placeOf = item => item.namespace + item.mount;
 
-/** The page is in the item's namespace, which is relative to the current one. */
+/** Renders an item's name as a link to its page. That page is in the item's namespace, which is relative to the current one. */
 function nameOf(item) {
   const page = KINDS[item.kind]?.[1]?.(item);
   const home = item.namespace && homeOf([namespace(), item.namespace.slice(0, -1)].filter(Boolean).join("/"));

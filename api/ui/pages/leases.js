@@ -12,7 +12,7 @@ import {Listing, bestMatches} from "./leases/listing.js";
 
 const STATES = {pending: ["being created"], lingering: ["ended, but still works", "warn"], revoking: ["being revoked", "warn"], failing: ["cannot be revoked", "bad"]};
 const SHOWN_STATES = ["active", ...Object.keys(STATES)].join();
-const ANY_ROLE = "*"; // of a path with too many logins to tell their roles apart
+const ANY_ROLE = "*"; // the role of a group whose path has too many logins to tell their roles apart
 const ROWS = 100;
 const CHECKED_MAX = 20000; // leases that the overview reads, beyond its samples, to find failing revocations
 const TYPING_MS = 200;
@@ -33,7 +33,7 @@ function purpose({path, role: given}) {
   return role ? `Logins with the role ${role}` : steps.length > 3 ? `Logins of ${steps.at(-1)}` : "Logins";
 }
 
-// ---- What is read. A search is {filter, state}, and a group {path, role}. ----
+// ---- Reading. A search is {filter, state}, and a group {path, role}. ----
 
 const queryOf = ({filter, state}) => ({filter, state: state || SHOWN_STATES});
 const isNarrowed = ({filter, state}) => Boolean(filter || state);
@@ -59,8 +59,8 @@ function groupsOf(listing) {
 }
 
 /**
- * The server reads only a sample of a large group, which may miss a revocation that fails. This counts those in `counts`, by path,
- * for as many groups of credentials as CHECKED_MAX allows.
+ * The server reads only a sample of a large group, which may miss a revocation that fails. This counts all failing
+ * revocations into `counts`, by path, for as many groups of credentials as CHECKED_MAX allows.
  */
 async function countFailing(groups, counts) {
   let room = CHECKED_MAX;
@@ -161,7 +161,7 @@ function overview(prefix, search) {
 function groupView(group, search) {
   const counts = listingOf(group, search, {groups: "true"}), isExact = () => counts.items.some(part => part.exact), isMeant = lease => lease.exact || !isExact();
   const listing = listingOf(group, search, {detailed: "true", holders: "true", limit: ROWS}, isMeant), rendered = new WeakMap();
-  const rowOf = lease => rendered.get(lease) ?? rendered.set(lease, leaseRow(lease, purpose(group))).get(lease); // a revoked row stays so
+  const rowOf = lease => rendered.get(lease) ?? rendered.set(lease, leaseRow(lease, purpose(group))).get(lease); // a revoked row stays marked
   const more = async bounds => {
     await counts.more(Infinity, {...bounds, ...unasked(search)});
     await listing.more(ROWS, bounds);
@@ -190,7 +190,7 @@ function results({listing, more, render}, search, isWanted) {
   return place;
 }
 
-/** Renders the filters above the results. Old results go at the first key, so that nobody revokes what they no longer mean. */
+/** Renders the filters above the results. The first keystroke removes the old results, so that nobody revokes what they no longer mean. */
 async function searchable(viewOf, first) {
   const place = h("div");
   let latest = 0, shown;

@@ -19,7 +19,7 @@ const SIDES = {
 };
 const LENDS_NOTHING = ["kv", "transit", "totp"];
 
-/** The generated form. For an engine without leases, the TTLs are folded. */
+/** The generated form for tuning the mount. For an engine without leases, the TTLs are folded. */
 async function settings(side, path, type, record) {
   const place = await placeOf("sys/", side.tune, {path});
   return panel(null, await operationForm("post", {...place, record, ...(LENDS_NOTHING.includes(type) && {preset: LEASELESS_TUNING})}));
@@ -40,7 +40,7 @@ function disabling(api, name, {loses, list}) {
 const halfDisabled = place => notice("warn", h("p", null, `${place} ${BEING_DISABLED} Remove the cause, and disable it again.`),
   h("div", {className: "actions"}, action("Show its leases", link("leases", place), {needs: `list sys/leases/lookup/${place}*`})));
 
-/** place: "secret/" or "auth/userpass/" */
+/** given: "secret/" or "auth/userpass/", with or without the last slash. */
 export default async function mountPage(given) {
   const place = given.replace(/\/?$/, "/"), name = place.startsWith("auth/") ? "auth" : "secret";
   const side = SIDES[name];
@@ -48,7 +48,7 @@ export default async function mountPage(given) {
   const {type, tainted} = (await mounts())[name][path] ?? {}, removal = ifAllowed(`delete ${api}`, panel(`Disable ${path}`, disabling(api, bare, side)));
   if (tainted) return [head(`Settings of ${path}`, {trail: [side.list]}), halfDisabled(place), removal];
   const {data: record} = await read(`${api}/tune`).catch(async error => {
-    if (error.status !== 403) await usableMount(place); // it has the better words for a mount that is missing
+    if (error.status !== 403) await usableMount(place); // throws a clearer error if the mount is missing
     throw error;
   });
   return [

@@ -23,7 +23,7 @@ function rolesPanel(mount, roles, fallback) {
     h("div", {className: "actions"}, action("New role", roleLink(mount, {verb: "post", ...(isMissing && {name: fallback})}), {image: "plus", needs: `write ${mount}role/*`})));
 }
 
-/** mount: "auth/oidc/" */
+/** given: the mount, "auth/oidc/", with or without the last slash. */
 export default async function oidcPage(given) {
   const mount = given.replace(/\/?$/, "/");
   await usableMount(mount, "oidc", "jwt");

@@ -50,7 +50,7 @@ static bool filter_may_have(const struct filter *filter, const char *name)
     return true;
 }
 
-/* Adds whatever stands between two quotes before a colon: that is all that a search of the text can find. */
+/* The filter gets each quoted text that a colon follows, because a search of the record can find nothing else. */
 static struct filter *filter_new(const char *text, size_t len)
 {
     size_t size = len / TEXT_PER_BYTE + 1;
@@ -108,7 +108,7 @@ static int build_filter(struct request *req, const char *path, const struct buf 
     return rc;
 }
 
-/* A new reference. */
+/* Returns a new reference to the record's filter, which is built unless it is cached. */
 static int get_filter(struct request *req, const char *path, struct filter **ret_filter)
 {
     struct buf version = BUF_INIT;

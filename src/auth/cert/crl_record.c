@@ -7,7 +7,7 @@
  *
  *   issuer:<issuer>            all of "serials" are this issuer's
  *   revoked:<issuer>:<serial>  for each serial number instead, if the record has lists of several issuers
- *   hold:<issuer>:<serial>     it is only on hold; the value is the CRL's number
+ *   hold:<issuer>:<serial>     the certificate is only on hold; the value is the CRL's number
  *   release:<issuer>:<serial>  a delta CRL has lifted its hold; the value is that CRL's number
  *
  * Without "scope", the serial numbers count for all issuers. That is so for indirect CRLs, imported records, and those
@@ -24,7 +24,7 @@
 
 #define NONE (-1)
 
-/* In decimal; owned by the arena. */
+/* Returns the serial number in decimal, owned by the request's arena. */
 static const char *serial_of(struct request *req, const ASN1_INTEGER *serial)
 {
     BIGNUM *number = ASN1_INTEGER_to_BN(serial, NULL);
@@ -72,7 +72,7 @@ static bool is_indirect(X509_CRL *list)
     STACK_OF(X509_REVOKED) *entries = X509_CRL_get_REVOKED(list);
     int critical;
     ISSUING_DIST_POINT *point = X509_CRL_get_ext_d2i(list, NID_issuing_distribution_point, &critical, NULL);
-    bool is = point != NULL ? point->indirectCRL > 0 : critical != -1; /* it is there, but cannot be read */
+    bool is = point != NULL ? point->indirectCRL > 0 : critical != -1; /* a damaged extension counts as indirect */
     ISSUING_DIST_POINT_free(point);
     for (int i = 0; !is && i < sk_X509_REVOKED_num(entries); i++)
         is = X509_REVOKED_get_ext_by_NID(sk_X509_REVOKED_value(entries, i), NID_certificate_issuer, -1) >= 0;
@@ -205,7 +205,7 @@ int cert_crl_load_text(struct request *req, const char *path, struct buf *ret_te
     return failpoint("cert.load_crl") ? ERR_UNAVAILABLE : mount_get_text(req, path, ret_text);
 }
 
-/* search_record() changes nothing unless the record has one of these members: two for each certificate. */
+/* Returns two member names for each certificate. search_record() finds nothing in a record that has none of them. */
 static const char **telling_names(struct request *req, const struct cert_id *ids, size_t n)
 {
     const char **names = arena_alloc(&req->arena, 2 * n * sizeof *names);

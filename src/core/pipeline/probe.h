@@ -45,7 +45,10 @@ const char *probe_warning(const struct probe *probe);
 int probe_decide(struct request *req, const struct probe *probe, struct principal *principal,
                  struct policy_drafts drafts, json_t *(*describe)(const struct acl_decision *decision),
                  json_t **ret_description) MUST_CHECK;
-/* The same with the principal's ACL for all paths, unless the probe's names are folded (request->folds_behind). */
+/*
+ * Like probe_decide(), for a caller that has the principal's ACL already. Do not use it for a probe whose names are
+ * folded to lower case (request->folds_behind), because that needs an ACL of its own.
+ */
 json_t *probe_decide_by(const struct probe *probe, const struct principal *principal, const struct acl *acl,
                         json_t *(*describe)(const struct acl_decision *decision));
 

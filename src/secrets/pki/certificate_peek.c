@@ -40,7 +40,7 @@ struct validity certificate_validity(const json_t *record)
 
 /* ---- The subject ---- */
 
-/* NULL if it is malformed. */
+/* Returns an IP address as text, or NULL if it is malformed. */
 static const char *address_text(struct request *req, const ASN1_OCTET_STRING *address)
 {
     int len = ASN1_STRING_length(address);
@@ -82,7 +82,7 @@ static void take_extensions(struct request *req, const X509_EXTENSIONS *extensio
     GENERAL_NAMES_free(names);
 }
 
-/* NULL if there are none, or they are malformed. */
+/* Returns NULL if the certificate has no extensions, or if they are malformed. */
 static X509_EXTENSIONS *read_extensions(struct cursor *cursor)
 {
     while (!cursor_is_at(cursor, TAG_EXTENSIONS))

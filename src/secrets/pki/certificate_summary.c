@@ -13,7 +13,7 @@
 #define OID_ALT_NAMES   "\x55\x1d\x11"
 #define OID_SIZE        3
 
-/* ---- What both ways share ---- */
+/* ---- Shared by decoding and walking ---- */
 
 static const char *name_text(struct arena *arena, const X509_NAME *name)
 {
@@ -163,7 +163,7 @@ static bool take_plain_attribute(struct cursor *cursor, struct cursor *ret_oid, 
     return utf8_plain_length((const char *)ret_text->at, len) == len;
 }
 
-/* NULL unless all attributes are plain. d2i_X509_NAME() would nearly double the time of the whole walk. */
+/* Returns NULL unless all the name's attributes are plain. d2i_X509_NAME() would nearly double the walk's time. */
 static const char *plain_common_name(struct arena *arena, struct cursor element)
 {
     struct cursor attributes, oid, text;
@@ -246,7 +246,7 @@ bool certificate_summarize_by_walk(struct arena *arena, const unsigned char *der
     return is_usual;
 }
 
-/* ---- Either ---- */
+/* ---- Walking first, and decoding if that fails ---- */
 
 bool certificate_summarize(struct arena *arena, const json_t *record, json_t *issuers, struct certificate_summary *ret)
 {

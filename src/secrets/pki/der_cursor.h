@@ -56,7 +56,7 @@ static inline bool cursor_take(struct cursor *cursor, unsigned char tag, struct 
     return true;
 }
 
-/* The same, if nothing follows the element. */
+/* Like cursor_take(), but fails if anything follows the element. */
 static inline bool cursor_take_last(struct cursor *cursor, unsigned char tag, struct cursor *ret_content)
 {
     return cursor_take(cursor, tag, ret_content) && cursor->at == cursor->end;

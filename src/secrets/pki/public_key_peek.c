@@ -13,7 +13,7 @@
 #define BYTES(literal) literal, sizeof(literal) - 1
 #define EC_PUBLIC_KEY  "\x06\x07\x2a\x86\x48\xce\x3d\x02\x01"
 
-/* Returns the key's size in bits, or 0 if it is invalid or unusual. group is NULL but for EC. */
+/* Returns the key's size in bits, or 0 if it is invalid or unusual. group is NULL except for an EC key. */
 typedef int key_measure(struct cursor key, const EC_GROUP *group);
 
 static int measure_rsa(struct cursor key, const EC_GROUP *group)

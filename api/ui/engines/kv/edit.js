@@ -31,7 +31,7 @@ function clash({what, before, theirs, values}) {
   return {title: `Somebody else has saved version ${theirs.current} since you started editing`, verb: `Save mine as version ${theirs.current + 1}`, difference};
 }
 
-/** An identical version would only push an older one out of the history. */
+/** Writes nothing if the data is unchanged: an identical version would only push an older one out of the history. */
 async function save(store, path, data, theirs, before) {
   if (isSame(data, theirs?.data)) return announce("", isSame(data, before?.data) ? "Nothing has changed." : "These values are saved already.");
   const onlyPatches = store.hasVersions && theirs?.data && !await may(`update ${store.writable(path)}`);
@@ -51,7 +51,7 @@ export async function editPage(store, path, secret) {
   ];
 }
 
-/** For a token that may write the secret but not read it. Check-and-set needs the version, which only the metadata tells. */
+/** The form for a token that may write the secret but not read it. Check-and-set needs the version, which only the metadata tells. */
 export function replacePage(store, path, {current, hasHistory}) {
   const {trail: above, title} = trail(store.mount, path), name = store.mount + path, page = link("kv", name);
   const submit = async ({data}) => {

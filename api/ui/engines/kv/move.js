@@ -43,7 +43,7 @@ async function moveFolder(store, folder, typed, progress) {
   return go(link("kv", to));
 }
 
-/** False if the token may not find out. */
+/** Whether the secret or folder is known not to exist. False if the token may not find out. */
 async function isAbsent(store, path) {
   if (!path.endsWith("/")) return await exists(store.above(path)) === false;
   const {names, refused} = await store.list(path);

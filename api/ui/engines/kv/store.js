@@ -65,11 +65,11 @@ class Versioned extends Plain {
       versions: versions.sort((a, b) => b.version - a.version),
     };
   }
-  /** Fails if somebody has written since version `current`. */
+  /** Writes a new version, and fails if somebody has written since version `current`. */
   write(path, data, {current}) {
     return write(`${this.mount}data/${path}`, {data, options: {cas: current}});
   }
-  /** The same for a token that may patch the secret, but not update it. */
+  /** Like write(), for a token that may patch the secret, but not update it. */
   patch(path, data, {current, data: before}) {
     return ask("PATCH", `${this.mount}data/${path}`, {body: {data: mergePatch(before, data), options: {cas: current}}});
   }

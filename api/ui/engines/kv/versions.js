@@ -10,7 +10,7 @@ import {may} from "../../base/rights.js";
 
 const state = one => (one.destroyed ? badge("destroyed", "bad") : one.isDeleted ? badge("deleted", "warn") : null);
 
-/** Names who created or deleted a version. Versions from before this was recorded have nobody. */
+/** Names who created or deleted a version. Renders nothing for a version from before the server recorded that. */
 export const by = who => who?.actor && h("span", who.entity_id ? {title: `Entity ${who.entity_id}`} : null, ` by ${who.actor}`);
 
 /** Says whether this user can bring a deleted version back. */

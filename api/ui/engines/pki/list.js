@@ -20,7 +20,7 @@ class Pager {
   constructor(path) {
     this.path = path;
   }
-  /** A policy's pagination_limit refuses larger pages. Without a limit, the server picks the size. */
+  /** A policy's pagination_limit refuses larger pages. The request is then repeated without a limit, and the server picks the size. */
   async request() {
     const asking = orNone(null, read(this.path, {list: "true", ...(this.after && {after: this.after}), ...(this.limit && {limit: this.limit})}));
     const {value, refused} = await attempt(asking);
@@ -62,7 +62,7 @@ class Certificates {
       for (const [serial] of value) this.revoked.add(serial);
     }
   }
-  /** If the second request fails, the next call must not skip the first one's page. */
+  /** A page waits in `unchecked` until its revocations are loaded, so that a call after a failure does not skip it. */
   async loadPage() {
     this.unchecked ??= await this.details.next();
     await this.loadRevocations();

@@ -17,7 +17,7 @@ async function topFolders() {
   return all.filter((_, n) => isListable[n]);
 }
 
-/** Returns the subfolders that policies and mounts reveal of a prefix that may not be listed. */
+/** For a prefix that may not be listed, returns the subfolders that the token's policies and the mounts reveal. */
 async function knownBelow(prefix) {
   const named = (await folderListing(LOOKUP + prefix)).names.filter(name => name.endsWith("/"));
   return [...new Set([...named, ...(prefix ? [] : await topFolders())])].map(name => prefix + name);
@@ -26,7 +26,7 @@ async function knownBelow(prefix) {
 /** `items` are the leases or groups read so far for which keep(item) is true. `refused` is set if the prefix itself may not be listed. */
 export class Listing {
   items = [];
-  #folders; // those that are not finished, the current one first
+  #folders; // the folders that are still to be read, the current one first
   #page = {};
   #readFrom = new Map(); // path → folder. One mount's path may lie inside another folder, and must not count twice.
 

@@ -49,7 +49,7 @@ function whatOf(place) {
   return nounOf(at) ? `the ${nounOf(at)} ${names[item.parameters.at(-1).name]}` : `the record ${pathIn(mount, at, names)}`;
 }
 
-/** Returns {description, grave} if an operation replaces or destroys something. A plugin does not say so, and is judged by the path. */
+/** Returns {description, grave} if an operation replaces or destroys something. A plugin does not declare that, so its path decides. */
 const lossOf = ({at, item}, verb) => item[verb]["x-coffer-loss"] ?? (verb !== "get" && SOUNDS_DESTRUCTIVE.test(at) && {description: item[verb].summary});
 
 /** Asks for confirmation. If much would be lost, the user must type the path, or the name of a mount or namespace. */
@@ -120,7 +120,10 @@ async function creationForm(place) {
     done: async (values, answer) => (await saysMore(answer, made(values)) ? responseView(answer, {verb: "post", path: path(values)}) : go(preset.next?.(made(values)) ?? home ?? href(values))), ...preset.creation});
 }
 
-/** A plugin does not declare whether a write replaces the whole record, so that is assumed. It may return a placeholder for a secret. */
+/**
+ * A plugin does not declare whether a write replaces the whole record, so its stored settings are sent again. Secrets are left out,
+ * because a read may return a placeholder for them.
+ */
 const pluginSettings = (place, theirs) => Object.fromEntries(Object.entries(propertiesOf(place, "post"))
   .filter(([name, schema]) => !isEmpty(theirs[name]) && !isSecret(name, schema) && !schema["x-obsolete"]).map(([name]) => [name, theirs[name]]));
 
@@ -140,7 +143,7 @@ async function confirmLoss({"x-coffer-loss": loss}, path, changes, theirs) {
     await sure("Remove the reviewer's token?", {about: "It is not sent to another address. To keep it, enter it again.", verb: "Save without it"});
 }
 
-/** A policy may forbid parameters that were only sent again. */
+/** A policy may forbid a plugin's settings that were only sent again. Then this asks whether to send just the changes; other errors are rethrown. */
 async function confirmPartial({isOfPlugin}, error) {
   if (!isOfPlugin || error.status !== 403 || error.approval) throw error;
   await sure("Send only your changes?", {about: "You may not send all stored settings again. Some plugins reset those that a write leaves out, so check them afterwards.", verb: "Send"});

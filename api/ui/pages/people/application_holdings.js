@@ -18,7 +18,7 @@ async function idsNamed(name) {
   return Object.keys({...data.entities, ...data.related});
 }
 
-/** The entities of the role's logins. It has several if its role ID was changed, or an earlier role had its name. */
+/** Returns the entities of the role's logins. A role has several if its role ID was changed, or an earlier role had its name. */
 async function entitiesOf({mount, name, path}) {
   const {accessor} = (await mountsOf(["approle"])).find(one => one.path === mount);
   const {value: current} = await attempt(dataAt(`${path}/role-id`)); // with very many aliases, their metadata is not searched
@@ -27,7 +27,7 @@ async function entitiesOf({mount, name, path}) {
   return entities.filter(entity => entity?.aliases.some(alias => alias.mount_accessor === accessor && alias.metadata?.role_name === name));
 }
 
-/** An entity with other logins is somebody's, so only this role's credentials are revoked. */
+/** An entity that also has other logins is not the application's alone, so only this role's credentials are revoked. */
 async function revokeOwn(entity, {mount, name}) {
   const {credentials} = await listingOf(entity);
   await each(credentials.filter(({held, holder}) => held && holder?.login_path === `auth/${mount}login` && holder.role === name), revokeOne);
@@ -36,8 +36,8 @@ async function revokeOwn(entity, {mount, name}) {
 const isShared = ({aliases}) => aliases.length > 1;
 
 /**
- * Revokes first, so that the user can try again if that fails. It also locks the entity, which keeps a running application from
- * logging in again. The lock is lifted afterwards, because a later role may get the same role ID.
+ * Revokes before deleting, so that the user can try again if that fails. Revoking an entity also locks it, which keeps a running
+ * application from logging in again. The lock is lifted afterwards, because a later role may get the same role ID.
  */
 async function revokeAround(app, removeAll) {
   const entities = await entitiesOf(app);

@@ -23,7 +23,7 @@ function explanation({allowed, reason, message, rule, capabilities = [], policie
       [row(rule, "decides", capabilities, policies), ...overridden.map(one => row(one.rule, "overridden", one.capabilities, [one.policy]))]))];
 }
 
-/** Returns those who are shown with this name; or else those whose login or claim it is. */
+/** Returns the entities that are shown with this name, or else those that have it as a login name or claim. */
 function peopleNamed(entities, name) {
   const isMeant = text => text.toLowerCase() === name.toLowerCase(), exact = entities.filter(entity => isMeant(nameOf(entity)));
   return exact.length > 0 ? exact : entities.filter(entity => isMeant(nameOf(entity).split(" (")[0]) || entity.aliases.some(alias => isMeant(aliasName(alias))));
@@ -38,7 +38,7 @@ async function newUser(name) {
   return {who: users[0].name, policies};
 }
 
-/** Returns `who` is meant, and the fields for sys/policies/explain. An entity's own name needs no right to list the others. */
+/** Returns `who`, the name to show, and the fields for sys/policies/explain. An entity is found by its own name without the right to list all. */
 async function personNamed(name) {
   const {value: entity} = await attempt(dataAt(`identity/entity/name/${name}`));
   if (entity) return {who: entity.name, entity_id: entity.id};

@@ -39,7 +39,10 @@ static bool is_generated(const char *name)
 
 /* ---- Text that a person may have chosen ---- */
 
-/* The bytes of a control character, or of one that is invisible or reorders text (U+061C, U+2000 to U+207F); or 0. */
+/*
+ * Returns the length in bytes of a control character, or of one that is invisible or reorders text (U+061C, U+2000 to
+ * U+207F). Returns 0 for any other character.
+ */
 static size_t invisible_length(const unsigned char *at)
 {
     if (at[0] < ' ' || at[0] == 0x7f)
@@ -128,7 +131,7 @@ static const char *claim_of(struct request *req, const struct alias_at_mount *lo
     return is_plain && !is_claim_taken(req, login, claim) ? claim : NULL;
 }
 
-/* NULL if the login has nothing that may be shown. */
+/* Returns the name in one of the forms in person.h, or NULL if the login has nothing that may be shown. */
 static const char *login_name(struct request *req, const struct alias_at_mount *login)
 {
     const char *path = mount_listed_path(login->mount), *name = json_str(login->alias, "name", "");
@@ -145,7 +148,7 @@ static const char *login_name(struct request *req, const struct alias_at_mount *
     return arena_printf(&req->arena, "%s (%.*s)", masked(req, name, "(),"), (int)strlen(path) - 1, path);
 }
 
-/* The request is in the entity's namespace. */
+/* Returns the name of the entity's first login that has one, or NULL. The request must be in the entity's namespace. */
 static const char *first_login_name(struct request *req, const json_t *entity)
 {
     const json_t *ids = json_list_at(entity, "aliases");

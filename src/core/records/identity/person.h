@@ -8,7 +8,7 @@
  *   ann@example.com (oidc/d46a…)   with a claim in front, if nobody else at that mount has the same
  *
  * People can often choose their claims, and sometimes their login name. So neither appears without the mount, and
- * neither can contain what would imitate the parentheses.
+ * neither can contain parentheses, with which it could imitate another person's mount.
  */
 #ifndef COFFER_CORE_IDENTITY_PERSON_H
 #define COFFER_CORE_IDENTITY_PERSON_H

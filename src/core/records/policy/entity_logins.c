@@ -22,7 +22,7 @@ static const char *record_name(const struct policy_source *source, const json_t 
     return is_user_mapping ? json_str(metadata, "name", json_str(alias, "name", "")) : "";
 }
 
-/* Sets *record to NULL if there is none. */
+/* Reads a record of an auth mount, which the request then owns. Sets *record to NULL if it does not exist. */
 static int load(struct request *req, const struct mount *mount, const char *dir, const char *name, json_t **record)
 {
     int rc = txn_get(req->txn, arena_join(&req->arena, "logical/", mount->uuid, "/", dir, name, NULL), record);

@@ -22,7 +22,7 @@ static const char *shown(const struct scope *scope, const char *region)
     return region_format(&scope->req->arena, region + strlen(scope->req->namespace->path));
 }
 
-/* Takes over the reference. */
+/* Adds a sentence to the list of what the answer does not cover. Takes over the reference to it. */
 static void leave_out(struct scope *scope, json_t *sentence)
 {
     if (!json_list_has(scope->unknown, json_string_value(sentence)))
@@ -44,7 +44,7 @@ static struct route_region whole_route(struct arena *arena, const struct area *a
     return (struct route_region){route, region_of_route(arena, area->mount, route)};
 }
 
-/* Keeps those of the first paths that have the same names as `own`. */
+/* Adds the route `own` to the area, with those of its first paths that can have the same names. */
 static void add_route(struct arena *arena, struct area *area, struct route_region own,
                       const struct route_region *firsts, size_t n)
 {
@@ -91,7 +91,7 @@ static bool area_contains(const struct area *outer, const struct area *inner)
            region_contains(outer->region, inner->region);
 }
 
-/* Returns whether it has endpoints. No request is in two areas that were asked about. */
+/* Returns whether the area has endpoints. Of two areas that were asked about, one inside the other is dropped. */
 static bool add_area(struct scope *scope, struct area area)
 {
     struct area **link = &scope->areas;
@@ -158,7 +158,7 @@ static bool is_api_path(const struct acl_place *mount, const char *below)
     return false;
 }
 
-/* Adds the name below each route that takes one. */
+/* Adds the secret's path below each route that takes a name. Returns whether any of them has an endpoint. */
 static bool add_secrets(struct scope *scope, struct area area, const char *name, bool is_folder)
 {
     bool has_endpoints = false;
@@ -276,7 +276,7 @@ static void add_heads(json_t *heads, struct arena *arena, const struct acl_place
         add_head(heads, arena_join(arena, mount->path, slash + 1, NULL));
 }
 
-/* A new reference. */
+/* Returns a new set of the areas' heads: the start of each region, up to its first wildcard. */
 static json_t *find_heads(struct arena *arena, const struct area *areas)
 {
     json_t *heads = json_object();
@@ -289,7 +289,10 @@ static json_t *find_heads(struct arena *arena, const struct area *areas)
     return heads;
 }
 
-/* Up to the rule's first wildcard or template, one of the two begins with the other. Some routes ignore case. */
+/*
+ * A rule is near if its text up to the first wildcard or template begins with a head, or a head begins with that text.
+ * Case is ignored, because some routes ignore it.
+ */
 bool scope_is_near(const struct scope *scope, const struct acl_rule *rule)
 {
     const char *text = rule->pattern.text, *head;

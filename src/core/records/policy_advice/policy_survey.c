@@ -54,7 +54,7 @@ static void put_key(const struct survey *survey, struct buf *key)
     }
 }
 
-/* Takes over the reference. */
+/* Takes over the reference to the result. A full cache is emptied first. */
 static void cache_result(struct survey_cache *cache, const struct buf *key, json_t *result)
 {
     if (cache->size > cache->size_max) {
@@ -126,7 +126,7 @@ static bool find_exceptions(struct area_survey *work, const struct part *part, j
     return has_endpoint;
 }
 
-/* Takes over the reference. */
+/* Takes over the reference to the entry. Equal entries are listed once. */
 static void add_entry(struct area_survey *work, json_t *entry)
 {
     char *key = json_format(entry);
@@ -233,7 +233,7 @@ static int compare_regions(const void *a, const void *b)
     return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
 
-/* Drops those that lie in another, and returns how many are left. A wildcard sorts before any name. */
+/* Drops the regions that lie in another, and returns how many are left. A wildcard sorts before any name. */
 static size_t keep_outermost(const char **regions, size_t n)
 {
     size_t n_kept = 0;

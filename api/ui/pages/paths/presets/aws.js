@@ -26,7 +26,7 @@ const TYPES = [["iam_user", "A new IAM user for each lease"], ["assumed_role", "
 const only = (...types) => ({when: ({credential_type: chosen = ""}) => types.some(type => chosen.includes(type))});
 const WITH_POLICIES = only("iam_user", "assumed_role", "federation_token"), SESSIONS = only("assumed_role", "federation_token", "session_token");
 
-/** An ARN may contain a comma, so only one before the next ARN separates them. */
+/** An ARN may contain a comma, so commas and spaces separate ARNs only where "arn:" follows. */
 const arnsIn = lines => lines.flatMap(line => line.replace(/^[\s,]+|[\s,]+$/g, "").split(/[\s,]+(?=arn:)/)).filter(Boolean);
 
 export const AWS_ROLE = {
