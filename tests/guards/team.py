@@ -19,8 +19,6 @@ FAILPOINTS = holdable("aws.before_activate", "aws.before_intent", "entity_sweep.
                       "lease.before_commit_active", "realm.amid_wipe", "request.after_commit", "revoke.before", "wrap.before_keep")
 # In the foreground only, or a periodic job could take a failure that was meant for the request.
 FAILPOINTS["COFFER_FAILPOINTS"] += ",txn.access=foreground:countdown:txn.access,txn.write=foreground:countdown:txn.write"
-# Otherwise the next test loses a thousandth of the time that this one skipped.
-FAILPOINTS["COFFER_FAILPOINTS"] += ",time.no_slew=error"
 
 
 def rule(path: str, capabilities: str, more: str = "") -> str:

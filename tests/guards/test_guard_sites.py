@@ -37,7 +37,7 @@ def send(primary: Node, over: dict[str, str], **head: object) -> Answer:
 def test_an_expired_activation_token_is_refused(primary: Node) -> None:
     token = activation_token(primary)
     send(primary, token, kind="hello").ok(200)
-    primary.faults.skip(HOUR + 10)  # the cluster slews back by a thousandth
+    primary.faults.skip(HOUR + 1)
     send(primary, token, kind="activate", site="w" * 24, **LINK).refused(403, "has expired")
 
 

@@ -195,7 +195,7 @@ class Cell:
 
 class Trial:
     def __init__(self, nodes: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-        self.node = nodes.node(faults=True, env={"COFFER_FAILPOINTS": "time.no_slew=error"})
+        self.node = nodes.node(faults=True)
         self.node.start()
         self.node.ready()
         self.clocks: list[Faults] = [self.node.faults]  # a far end in another process adds its own

@@ -23,7 +23,7 @@ _SIZE = _SKIPPED + _CLOCK.size
 
 class Faults:
     def __init__(self, folder):
-        self.file = folder / "faults"
+        self.file, self.has_skipped = folder / "faults", folder / "has-skipped"
         self.library = pathlib.Path(settings.faults_library())
         if not self.library.exists():
             pytest.skip(f"{self.library} is not built")
@@ -34,6 +34,11 @@ class Faults:
         """What the process must be started with."""
         return {"LD_PRELOAD": str(self.library), "COFFER_FAULTS": str(self.file),
                 "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
+
+    def with_exact_skips(self, env: dict[str, str]) -> dict[str, str]:
+        """Adds a failpoint that ends slewing at the first skip(). A leader would take back a thousandth of the skipped time."""
+        failpoints = filter(None, [env.get("COFFER_FAILPOINTS"), f"time.no_slew=ration:{self.has_skipped}"])
+        return env | {"COFFER_FAILPOINTS": ",".join(failpoints)}
 
     def shift_clock(self, seconds):
         """The wall clock is ahead by so much (behind, if negative); the steady clocks stay."""
@@ -47,6 +52,7 @@ class Faults:
 
     def skip(self, seconds: int) -> None:
         """So much time passes at once for the tokens and leases of a single node. Sleeping threads are not woken."""
+        self.has_skipped.touch()
         [skipped] = _CLOCK.unpack_from(self.file.read_bytes(), _SKIPPED)
         self._write(_SKIPPED, _CLOCK.pack(skipped + seconds))
 

@@ -100,8 +100,9 @@ disable_mlock = true
     def launch(self):
         """Starts the process and returns at once: for tests that expect it to refuse."""
         self.config_file.write_text(self.config())
+        env = self._faults.with_exact_skips(self.env) if self._faults else self.env
         self.process = Process([*self.launcher, self.binary, "server", f"-config={self.config_file}"], self.log_file,
-                               self.env, cwd=self.folder)
+                               env, cwd=self.folder)
 
     def start(self):
         self.launch()

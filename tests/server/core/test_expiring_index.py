@@ -81,7 +81,7 @@ def team(server: Node, unique: str) -> Client:
 
 @pytest.fixture
 def timed(nodes: _Nodes) -> Node:
-    node = nodes.node(faults=True, env={"COFFER_FAILPOINTS": "time.no_slew=error"})
+    node = nodes.node(faults=True)
     node.start()
     return node.ready()
 
