@@ -6,6 +6,7 @@
 #include "auth/jwt/jwt_private.h"
 #include "base/glob.h"
 #include "base/json.h"
+#include "crypto/public_issuers.h"
 
 #define LEEWAY_S 150 /* of a token that does not say when it ends, or begins */
 #define SKEW_S   60  /* between the clocks of who signed and of this node */
@@ -69,6 +70,21 @@ static bool has_audience(const json_t *claims, const json_t *wanted)
     return has;
 }
 
+/* The configuration counts even for another `iss`: GitHub signs the tokens of any enterprise with the same keys. */
+int claims_check_owner(struct request *req, const json_t *config, const json_t *role, const char *iss)
+{
+    const struct public_issuer *issuer = public_issuer_find(iss);
+    if (issuer == NULL)
+        issuer = public_issuer_of_config(config);
+    if (!public_issuer_admits_strangers(issuer, role))
+        return OK;
+    return fail(req, ERR_INVALID,
+                "anybody can get a token from %s, so the role must have bound_subject or bound_claims that name an "
+                "owner, such as %s, with no \"*\" in the owner's name. To admit everybody, bind \"sub\" to \"*\" with "
+                "bound_claims_type=glob",
+                issuer->name, issuer->advice);
+}
+
 int claims_check_names(struct request *req, const json_t *config, const json_t *role, const json_t *claims)
 {
     const char *issuer = json_str(config, "bound_issuer", ""), *subject = json_str(role, "bound_subject", "");
@@ -83,7 +99,7 @@ int claims_check_names(struct request *req, const json_t *config, const json_t *
                     "audience");
     if (json_array_size(audiences) == 0 && said != NULL && !(json_is_array(said) && json_array_size(said) == 0))
         return fail(req, ERR_INVALID, "audience claim found in JWT but no audiences bound to the role");
-    return jwt_check_public_issuer(req, role, json_str(claims, "iss", ""));
+    return claims_check_owner(req, config, role, json_str(claims, "iss", ""));
 }
 
 /* ---- When ---- */

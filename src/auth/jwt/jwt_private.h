@@ -71,17 +71,14 @@ bool jwt_role_is_device(const json_t *role);
 /* The request's. ERR_NOTFOUND without a sentence. */
 int jwt_role_load(struct request *req, const char *name, json_t **ret_role) MUST_CHECK;
 
-/* ---- public_issuers.c ---- */
-
-/* ERR_INVALID if the role would admit everybody who has an account with this issuer. */
-int jwt_check_public_issuer(struct request *req, const json_t *role, const char *issuer) MUST_CHECK;
-
 /* ---- claims.c: what a token says, and whether that will do. Errors are ERR_INVALID, with Vault's sentences. ---- */
 
 /* Borrowed; NULL when it says no such thing. name: a member's, or with a slash before it a JSON Pointer (RFC 6901). */
 const json_t *claim_get(const json_t *claims, const char *name);
 /* The name of the top-level claim that a JSON Pointer leads into; owned by the request. */
 const char *claim_first_part(struct request *req, const char *pointer);
+/* Refuses a role that admits strangers at a public issuer: the configured one, or `iss`, which may be "". */
+int claims_check_owner(struct request *req, const json_t *config, const json_t *role, const char *iss) MUST_CHECK;
 /* By whom, about whom, for whom, and when. */
 int claims_check(struct request *req, const json_t *config, const json_t *role, const json_t *claims) MUST_CHECK;
 /* The same without the times. */

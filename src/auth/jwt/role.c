@@ -157,8 +157,7 @@ static int check_issuer(struct request *req, const json_t *role)
     int rc = record_settings(req, &jwt_config_record, &config);
     if (rc != OK || import_is_caller(req))
         return rc;
-    const char *bound = json_str(config, "bound_issuer", "");
-    return jwt_check_public_issuer(req, role, bound[0] != '\0' ? bound : json_str(config, "oidc_discovery_url", ""));
+    return claims_check_owner(req, config, role, "");
 }
 
 /* Whether a bound, which is a value or a list of alternatives, existed before and has lost none of them. */

@@ -4,9 +4,8 @@
 #include <string.h>
 
 #include "base/buf.h"
-#include "base/str.h"
-#include "base/words.h"
 #include "cli/upgrade/policy.h"
+#include "crypto/public_issuers.h"
 
 static bool has_any(const json_t *data, const char *name)
 {
@@ -82,34 +81,7 @@ bool upgrade_mount_may_lack_groups(const struct upgrade_record *config)
 
 /* ---- Public issuers ---- */
 
-static bool trusts_public_issuer(const json_t *config)
-{
-    static const char issuers_and_keys[] =
-        "https://token.actions.githubusercontent.com https://token.actions.githubusercontent.com/.well-known/jwks "
-        "https://gitlab.com https://gitlab.com/oauth/discovery/keys https://gitlab.com/-/jwks "
-        "https://accounts.google.com accounts.google.com https://www.googleapis.com/oauth2/v3/certs "
-        "https://agent.buildkite.com https://agent.buildkite.com/.well-known/jwks "
-        "https://app.terraform.io https://app.terraform.io/.well-known/jwks "
-        "https://app.eu.terraform.io https://app.eu.terraform.io/.well-known/jwks";
-    const char *field = has_any(config, "bound_issuer")         ? "bound_issuer"
-                        : has_any(config, "oidc_discovery_url") ? "oidc_discovery_url"
-                                                                : "jwks_url";
-    return has_any(config, field) && has_word(issuers_and_keys, json_str(config, field, ""));
-}
-
-static bool binds_users(const json_t *role)
-{
-    const char *name;
-    const json_t *bound;
-    json_object_foreach(json_map_at(role, "bound_claims"), name, bound) {
-        if (!has_word("iss /iss aud /aud", name) && !str_starts_with(name, "/aud/"))
-            return true;
-    }
-    return has_any(role, "bound_subject");
-}
-
 bool upgrade_admits_everybody(const struct upgrade_record *role)
 {
-    return json_str_is(role->data, "role_type", "jwt") && !binds_users(role->data) &&
-           trusts_public_issuer(upgrade_related(role, "config"));
+    return public_issuer_admits_strangers(public_issuer_of_config(upgrade_related(role, "config")), role->data);
 }

@@ -12,6 +12,6 @@ upgrade_detector upgrade_passes_on_entity;      /* a token role */
 upgrade_detector upgrade_uses_alias_metadata;   /* any record with templates */
 upgrade_detector upgrade_role_may_lack_groups;  /* a JWT or OIDC role */
 upgrade_detector upgrade_mount_may_lack_groups; /* the configuration of LDAP or GitHub */
-upgrade_detector upgrade_admits_everybody;      /* a JWT role */
+upgrade_detector upgrade_admits_everybody;      /* a JWT or OIDC role */
 
 #endif

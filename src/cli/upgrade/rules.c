@@ -233,10 +233,11 @@ const struct upgrade_rule upgrade_rules[] = {
      .affects = upgrade_mount_may_lack_groups},
     {.id = "jwt-public-issuer",
      .needs_action = true,
-     .change =
-         "These roles admit everybody who has an account with their issuer. Their logins and renewals will be refused.",
-     .advice =
-         "Add `bound_subject` or `bound_claims`. To admit everybody, bind `sub` to `*` with `bound_claims_type=glob`.",
+     .change = "These roles name no owner, although anybody can have an account with their issuer. Their logins and "
+               "renewals will be refused.",
+     .advice = "Bind a claim such as `repository_owner_id` (GitHub), `namespace_id` or `groups_direct` (GitLab), or "
+               "`hd` (Google), with no `*` in the owner's name. To admit everybody, bind `sub` to `*` with "
+               "`bound_claims_type=glob`.",
      .mount = "auth/jwt auth/oidc",
      .path = "role/",
      .affects = upgrade_admits_everybody},

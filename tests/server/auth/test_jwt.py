@@ -7,13 +7,16 @@ import gzip
 import hmac
 import json
 import time
+from typing import Any
 
 import hvac
 import pytest
 from joserfc import jws
 from joserfc.jwk import KeySet
 
+from lib.client import Client
 from lib.jwt_auth import login, make_role, new_key, pem, signed
+from lib.node import Node
 from lib.process import wait_for
 from lib.web import Service
 from lib.wire import server_tls
@@ -464,12 +467,56 @@ def test_a_role_for_a_public_issuer_must_bind_more_than_an_audience(server, root
     for loose in {}, {"bound_claims": {}}, {"bound_subject": ""}, {"token_bound_cidrs": "127.0.0.0/8"}, {"bound_claims_type": "glob"}:
         root.write(f"{mount}/role/r", **role, **loose).refused(400, "bound_subject or bound_claims")
     for claims in {"aud": "coffer"}, {"iss": issuer}, {"/aud": "coffer", "/iss": issuer}, {"/aud/0": "coffer"}:
-        root.write(f"{mount}/role/r", **role, bound_claims=claims).refused(400, 'other than "aud" and "iss"')
+        root.write(f"{mount}/role/r", **role, bound_claims=claims).refused(400, "name an owner")
     for number, bound in enumerate([{"bound_subject": "ann"}, {"bound_claims": {"iss": issuer, "sub": "ann"}},
                                     {"bound_claims": {"sub": "ann"}}, {"bound_claims": {"sub": "*"}, "bound_claims_type": "glob"}]):
         make_role(root, mount, f"r{number}", **bound)
         login(server, mount, signed(key, iss=issuer), f"r{number}").ok(200)
     root.write(f"{mount}/role/r0", bound_subject="").refused(400, "bound_subject or bound_claims")
+
+
+GITLAB, GOOGLE, BUILDKITE, TERRAFORM = "https://gitlab.com", "https://accounts.google.com", "https://agent.buildkite.com", "https://app.terraform.io"
+# For each issuer: the claims that a stranger's token can fit, and those that it cannot.
+BOUNDS: dict[str, tuple[list[dict[str, Any]], list[dict[str, Any]]]] = {
+    GITHUB: ([{"ref": "refs/heads/main", "environment": "prod"}, {"actor": "ann"}, {"job_workflow_ref": "acme/ci/deploy.yml@main"},
+              {"project_id": "74"}, {"repository": "*/shop"}, {"repository": "*"}, {"repository_owner": "acme*"}, {"sub": "repo:acme*"},
+              {"sub": "repo:*:ref:refs/heads/main"}, {"repository": ["acme/shop", "*/web"]}, {"/sub/0": "ann"}],
+             [{"repository_id": "74", "ref": "*"}, {"/repository_owner": "acme"}, {"repository": ["acme/*", "other/web-*"]},
+              {"sub": "repo:acme/*:environment:prod"}, {"sub": "repo:acme@*"}, {"sub": "repository_owner_id:65:*"},
+              {"repository": "*/shop", "repository_owner_id": "65"}, {"sub": "*", "ref": "refs/heads/main"}]),
+    GITLAB: ([{"ref_protected": "true"}, {"name": "Ann"}, {"namespace_path": "acme*"}, {"groups": "*"}],
+             [{"namespace_id": "72"}, {"project_path": "acme/*"}, {"groups_direct": ["acme", "acme/*"]},
+              {"https://gitlab.org/claims/groups/owner": "acme"}]),
+    GOOGLE: ([{"email_verified": "true"}, {"groups": "staff"}, {"hd": "*"}, {"hd": "*.com"}, {"email": "*example.com"}, {"email": "ann@*"},
+              {"/google/compute_engine/zone": "europe-north1-a"}],
+             [{"hd": "example.com"}, {"email": "*@example.com"}, {"hd": "*.example.com"}, {"/google/compute_engine/project_id": "shop"}]),
+    BUILDKITE: ([{"pipeline_slug": "shop"}, {"sub": "organization:*:pipeline:shop:*"}],
+                [{"organization_slug": "acme"}, {"sub": "organization:acme:pipeline:*"}]),
+    TERRAFORM: ([{"terraform_workspace_name": "prod"}, {"terraform_workspace_id": "ws-*"}],
+                [{"terraform_organization_name": "acme"}, {"sub": "organization:acme:project:*:workspace:prod:run_phase:*"}]),
+}
+
+
+@pytest.mark.coffer_only
+@pytest.mark.parametrize("kind", ["jwt", "oidc"])
+@pytest.mark.parametrize("issuer", BOUNDS)
+def test_a_role_for_a_public_issuer_is_written_only_if_it_names_an_owner(root: Client, unique: str, issuer: str, kind: str) -> None:
+    mount, (loose, tight) = trust(root, unique, new_key(), bound_issuer=issuer), BOUNDS[issuer]
+    role = {"role_type": kind, "user_claim": "sub", "bound_claims_type": "glob", "allowed_redirect_uris": "http://localhost:8250/oidc/callback"}
+    for claims in loose:
+        root.write(f"{mount}/role/r", **role, bound_claims=claims).refused(400, "name an owner")
+    for claims in tight:
+        root.write(f"{mount}/role/r", **role, bound_claims=claims).ok(204)
+
+
+@pytest.mark.coffer_only
+def test_a_role_that_binds_only_a_branch_admits_no_job_of_a_public_issuer(server: Node, root: Client, unique: str) -> None:
+    key = new_key()
+    mount, job = trust(root, unique, key), signed(key, iss=GITHUB, ref="refs/heads/main", repository_id="74")
+    make_role(root, mount, bound_claims={"ref": "refs/heads/main"})
+    login(server, mount, job).refused(400, "name an owner")
+    make_role(root, mount, bound_claims={"ref": "refs/heads/main", "repository_id": "74"})
+    login(server, mount, job).ok(200)
 
 
 @pytest.mark.coffer_only

@@ -36,6 +36,9 @@ RECORDS: list[tuple[str, dict[str, Any], str]] = [
     ("auth/ci/config", {"jwt_validation_pubkeys": pem(KEY), "bound_issuer": GITHUB}, ""),
     ("auth/ci/role/open", JWT, "jwt-public-issuer"),
     ("auth/ci/role/issuer", JWT | {"bound_claims": {"iss": GITHUB}}, "jwt-public-issuer"),
+    ("auth/ci/role/branch", JWT | {"bound_claims": {"ref": "main"}}, "jwt-public-issuer"),
+    ("auth/ci/role/prefix", JWT | {"bound_claims": {"repository": "acme*"}, "bound_claims_type": "glob"}, "jwt-public-issuer"),
+    ("auth/ci/role/owner", JWT | {"bound_claims": {"repository": "acme/*"}, "bound_claims_type": "glob"}, ""),
     ("auth/ci/role/subject", JWT | {"bound_subject": "ann"}, ""),
     ("auth/ci/role/glob", JWT | {"bound_claims": {"sub": "*"}, "bound_claims_type": "glob"}, ""),
     ("auth/own/config", {"jwt_validation_pubkeys": pem(KEY), "bound_issuer": f"{GITHUB}/my-enterprise"}, ""),
@@ -55,11 +58,20 @@ def test_the_check_names_the_affected_records_and_exactly_the_roles_that_stop_wo
     assert {found for found in findings(report) if found[0] in rules} == {(rule, path) for path, _, rule in RECORDS if rule}
 
     def refused() -> set[str]:
-        return {f"auth/ci/role/{role}" for role in ("open", "issuer", "subject", "glob")
-                if login(node, "auth/ci", signed(KEY, iss=GITHUB), role).status != 200}
+        return {f"auth/ci/role/{role}" for role in ("open", "issuer", "branch", "prefix", "owner", "subject", "glob")
+                if login(node, "auth/ci", signed(KEY, iss=GITHUB, ref="main", repository="acme/shop"), role).status != 200}
     assert not refused()
     node.upgrade()
     assert refused() == named_by(report, "jwt-public-issuer")
+
+
+def test_the_check_names_a_browser_role_that_admits_every_google_account(nodes: Any) -> None:
+    node: Node = nodes.released(released.PREVIOUS)
+    node.root.write("sys/auth/sso", type="oidc").ok()
+    node.root.write("auth/sso/config", jwt_validation_pubkeys=pem(KEY), bound_issuer="https://accounts.google.com").ok()
+    for name, claims in {"open": {}, "staff": {"hd": "example.com"}}.items():
+        node.root.write(f"auth/sso/role/{name}", user_claim="sub", allowed_redirect_uris="http://localhost/back", bound_claims=claims).ok()
+    assert named_by(check(node)[1], "jwt-public-issuer") == {"auth/sso/role/open"}
 
 
 def test_the_check_names_the_ways_to_create_a_token_that_a_left_out_policy_restricts(nodes: Any) -> None:
