@@ -5,11 +5,14 @@
 #include <ctype.h>
 #include <string.h>
 
+#include "base/format.h"
 #include "base/json.h"
 #include "core/engine/room.h"
 #include "core/engine/router.h"
 #include "core/records/mfa/mfa.h"
 #include "core/engine/token_params.h"
+#include "core/engine/warning_header.h"
+#include "core/records/credential/entity_sweep.h"
 #include "core/records/identity/history.h"
 #include "secrets/identity/identity_private.h"
 
@@ -217,13 +220,36 @@ static int remove_entity(struct request *req, const json_t *entity)
     return rc == OK ? registry_delete(req, ENTITY, entity) : rc;
 }
 
-static int delete_by_id(struct request *req, const char *id)
+/* Adds the IDs under which the entity's credentials were issued to `deleted`. */
+static int delete_one(struct request *req, const char *id, json_t *deleted)
 {
     const json_t *entity;
     int rc = registry_get_shared(req, ENTITY, id, &entity);
-    if (rc == OK)
-        rc = remove_entity(req, entity);
-    return rc == ERR_NOTFOUND ? OK : rc;
+    if (rc != OK)
+        return rc == ERR_NOTFOUND ? OK : rc;
+    json_array_append(deleted, json_object_get(entity, "id"));
+    json_array_extend(deleted, json_list_at(entity, "merged"));
+    return remove_entity(req, entity);
+}
+
+static int delete_all(struct request *req, const json_t *ids)
+{
+    json_t *deleted = owned(req, json_array());
+    int rc = OK;
+    for (size_t i = 0; rc == OK && i < json_array_size(ids); i++)
+        rc = delete_one(req, text_at(ids, i), deleted);
+    if (rc != OK || json_array_size(deleted) == 0)
+        return rc;
+    if (request_format(req) >= FORMAT_2_7)
+        return entity_sweep_deleted(req, deleted);
+    reply_warn_in_header(req, "the entity's leases stay, because not all nodes run 2.7.0 yet. To end them, run "
+                              "coffer entity revoke with its ID");
+    return OK;
+}
+
+static int delete_by_id(struct request *req, const char *id)
+{
+    return delete_all(req, owned(req, json_pack("[s]", id)));
 }
 
 int entity_delete(struct request *req)
@@ -240,14 +266,8 @@ int entity_delete_named(struct request *req)
 
 int entity_delete_many(struct request *req)
 {
-    const json_t *ids = field_json(req, "entity_ids"), *id;
-    size_t i;
+    const json_t *ids = field_json(req, "entity_ids");
     if (json_array_size(ids) == 0)
         return fail(req, ERR_INVALID, "missing entity ids to delete");
-    json_array_foreach(ids, i, id) {
-        int rc = delete_by_id(req, json_string_value(id));
-        if (rc != OK)
-            return rc;
-    }
-    return OK;
+    return delete_all(req, ids);
 }

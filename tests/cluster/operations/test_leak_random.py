@@ -181,8 +181,18 @@ class World:
             account.entity = (move_aliases if account.events[-1] == "move" else merge)(account.admin, account.entity)
             self.owners[account.entity] = account.owner
         if "delete" in account.events[-1]:
-            account.admin.delete(f"identity/entity/id/{account.entity}").ok()
-            account.client = None
+            self.delete_entity(account)
+
+    def delete_entity(self, account: Account) -> None:
+        """Waits for what the deletion ends, so that no later loss is taken for the responder's."""
+        path = f"identity/entity/id/{account.entity}"
+        ids = [account.entity, *(account.admin.read(path).ok(200).data["merged_entity_ids"] or [])]
+        account.admin.delete(path).ok()
+        account.client = None
+
+        def is_ending(one: dict) -> bool:
+            return one["state"] == "revoking" or (one["type"] == "token" and one["holder"].get("entity_id") in ids)
+        wait_for("its tokens and leases have ended", lambda: not any(map(is_ending, account.admin.read(f"{path}/credentials").ok(200).data["credentials"])))
 
     def change_secret(self, _: Account) -> None:
         path, how = self.random.choice(self.secrets), self.random.choice(["edit", "rotate", "cp", "mv"])

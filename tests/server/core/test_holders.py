@@ -12,6 +12,7 @@ from urllib.parse import urlencode
 
 import pytest
 
+from lib import released, settings
 from lib.client import Answer, Client
 from lib.holds import Hold, holdable
 from lib.incident import ALLOW_EC2, on_call_policy
@@ -175,11 +176,55 @@ def test_merging_neither_hides_credentials_nor_revives_them(team: Tenant) -> Non
     assert not works(ann) and works(team.log_in("ann"))
 
 
-def test_the_credentials_of_a_deleted_entity_can_be_revoked(team: Tenant) -> None:
+DELETIONS: dict[str, Callable[[Client, str], Answer]] = {
+    "by ID": lambda admin, entity: admin.delete(f"identity/entity/id/{entity}"),
+    "by name": lambda admin, entity: admin.delete(f"identity/entity/name/{admin.read(f'identity/entity/id/{entity}').data['name']}"),
+    "in a batch": lambda admin, entity: admin.write("identity/entity/batch-delete", entity_ids=["none", admin.write("identity/entity").data["id"], entity]),
+}
+
+
+def wait_for_no_tokens(team: Tenant) -> None:
+    """A sweep takes tokens last, so it has seen all leases by then."""
+    wait_for("no token of a login is left", lambda: team.root.list("sys/leases/lookup/auth/approle/login/").status == 404)
+
+
+@pytest.mark.sanitized
+@pytest.mark.parametrize("how", DELETIONS)
+def test_deleting_an_entity_ends_the_leases_of_all_its_tokens_and_no_others(team: Tenant, how: str) -> None:
+    ann, batch, merged, bob = team.log_in("ann"), team.log_in("ann", "batch"), team.log_in("smith"), team.log_in("bob", "batch")
+    team.root.write("auth/token/roles/as", allowed_entity_aliases="*").ok()
+    child, orphan = (team.client(ann.write(f"auth/token/{path}", **body).ok(200).auth["client_token"])
+                     for path, body in [("create/as", {"entity_alias": "service"}), ("create-orphan", {})])
+    hers, others = [team.lease(one) for one in (ann, batch, merged, child)], [team.lease(one) for one in (bob, orphan)]
+    former = entity_of(merged)
+    team.root.delete(f"identity/entity-alias/id/{team.root.read(f'identity/entity/id/{former}').data['aliases'][0]['id']}").ok()
+    team.root.write("identity/entity/merge", from_entity_ids=[former], to_entity_id=entity_of(ann)).ok()
+    assert all(map(team.has, hers))
+    DELETIONS[how](team.root, entity_of(ann)).ok(204)
+    wait_for("her leases are gone", lambda: not any(map(team.has, hers)))
+    wait_for_no_tokens(team)
+    assert all(map(team.has, others)) and [works(one) for one in (child, orphan, bob)] == [False, True, True]
+
+
+def test_deleting_an_entity_warns_that_its_leases_stay_while_a_node_runs_the_previous_release(nodes: Any) -> None:
+    cluster = nodes.cluster(2, binary=released.binary(released.PREVIOUS))
+    current = cluster.add_node("node3", binary=settings.coffer_bin())
+    cluster.ready().hand_over(current)
+    team = Tenant(current, current.root, "team")
     ann = team.log_in("ann")
     lease, entity = team.lease(ann), entity_of(ann)
+    assert "entity revoke" in team.root.delete(f"identity/entity/id/{entity}").ok(204).headers["X-Coffer-Warning"]
+    assert team.has(lease) and team.revoke(entity) == ["revoked lease", "revoked token"]
+
+
+def test_a_lease_that_outlives_its_token_outlives_its_deleted_entity_and_can_be_revoked(team: Tenant) -> None:
+    team.enable_pki()
+    team.root.write("pki/roles/job", allow_any_name=True, key_type="ec", generate_lease=True, outlives_token=True, max_ttl="1h").ok()
+    ann = team.log_in("ann")
+    lease, entity = ann.write("pki/issue/job", common_name="a").ok(200).lease_id, entity_of(ann)
     team.root.delete(f"identity/entity/id/{entity}").ok()
-    assert team.revoke(find(team.root, lease)[0]["holder"]["entity_id"]) == ["revoked lease", "revoked token"]
+    wait_for_no_tokens(team)
+    assert team.revoke(find(team.root, lease)[0]["holder"]["entity_id"]) == ["revoked lease"]
     assert not team.has(lease) and team.revoke(entity) == []
     assert "Nothing was revoked" in team.cli("entity", "revoke", "00000000" + entity[8:]).stderr
 

@@ -50,12 +50,20 @@ class Office:
             self.root.write(f"auth/{mount}/config", jwt_validation_pubkeys=KEY.as_pem(private=False).decode()).ok()
             self.root.write(f"auth/{mount}/role/staff", role_type="jwt", user_claim="sub", bound_audiences="c", token_policies="staff",
                             claim_mappings={"email": "address", "team": "team"}).ok()
+        self.take_lease = lambda client: client.write("ssh/creds/otp", ip="127.0.0.1")
+
+    def outlive_tokens(self) -> None:
+        """Later logins take a lease that deleting their entity does not end."""
+        self.root.write("ssh/config/ca", key_type="ed25519").ok()
+        self.root.write("ssh/roles/job", key_type="ca", allow_user_certificates=True, allowed_users="u", default_user="u",
+                        generate_lease=True, outlives_token=True, max_ttl="1h").ok()
+        self.take_lease = lambda client: client.write("ssh/issue/job", key_type="ed25519")
 
     def log_in(self, name: str, mount: str = "sso", **claims: str) -> Login:
         proof = jwt.encode({"alg": "ES256"}, {"sub": name, "aud": "c", "iat": int(time.time()), "exp": int(time.time()) + 600, **claims}, KEY)
         auth = self.root.write(f"auth/{mount}/login", role="staff", jwt=proof).ok(200).auth
         client = self.root.within(self.root.namespace, auth["client_token"])
-        return Login(client, auth["entity_id"], client.write("ssh/creds/otp", ip="127.0.0.1").ok(200).lease_id)
+        return Login(client, auth["entity_id"], self.take_lease(client).ok(200).lease_id)
 
     def keeps(self, login: Login) -> bool:
         return self.root.write("sys/leases/lookup", lease_id=login.lease).status == 200
@@ -110,6 +118,7 @@ def test_a_name_that_matches_only_below_is_not_revoked_but_its_id_is(office: Off
 @pytest.mark.parametrize("change", ["move", "delete", "delete alias"])
 @pytest.mark.parametrize("returns", [True, False])
 def test_what_a_login_received_under_a_former_entity_is_revoked(office: Office, change: str, returns: bool) -> None:
+    office.outlive_tokens()
     ann, bob = office.log_in("ann"), office.log_in("bob")
     alias = office.root.read(f"identity/entity/id/{ann.entity}").data["aliases"][0]["id"]
     {"move": lambda: move_aliases(office.root, ann.entity), "delete": lambda: office.delete(ann.entity),
@@ -123,6 +132,7 @@ def test_what_a_login_received_under_a_former_entity_is_revoked(office: Office, 
 @pytest.mark.sanitized
 @pytest.mark.parametrize("which", [0, 1])
 def test_a_merge_outlasts_the_deletion_of_the_entity(office: Office, which: int) -> None:
+    office.outlive_tokens()
     logins = [office.log_in("ann"), office.log_in("a.smith", "guests")]
     office.delete(merge(office.root, logins[1].entity, logins[0].entity))
     assert office.revoke(logins[which].entity) == (0, set()) and not any(map(office.keeps, logins))
@@ -139,6 +149,7 @@ def test_an_entity_that_somebody_else_has_used_too_is_only_named(office: Office)
 
 
 def test_another_spelling_at_a_case_sensitive_mount_is_only_named(office: Office) -> None:
+    office.outlive_tokens()
     office.root.write("sys/auth/sso/tune", case_sensitive_alias=True).ok()
     other, _ = office.log_in("Ann"), office.log_in("ann")
     office.delete(other.entity)
@@ -286,6 +297,7 @@ def test_a_directory_login_is_suggested_by_the_name_that_was_typed(office: Offic
 @pytest.mark.sanitized
 @pytest.mark.parametrize("is_deleted", [False, True])
 def test_a_subject_id_is_suggested_by_its_address_but_not_by_its_team(office: Office, is_deleted: bool) -> None:
+    office.outlive_tokens()
     yan, guest = (office.log_in(name, mount, email="yan@corp.test", team="pay") for name, mount in [("00uc88a", "sso"), ("1187", "guests")])
     office.log_in("00uc99b", email="zoe@corp.test", team="pay")
     if is_deleted:

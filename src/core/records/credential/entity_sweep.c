@@ -19,6 +19,7 @@
 /* Members of a sweep's entry. */
 #define UNPUBLISHED "unpublished" /* mount UUID → namespace ID: where credential_store.publish() has yet to succeed */
 #define IS_SWEPT    "is_swept"    /* all pages are done, and only publishing is left */
+#define IS_DELETION "is_deletion" /* it ends only tokens, and the leases that end with a token */
 
 #define PUBLISH_AGAIN_S 60
 
@@ -43,6 +44,18 @@ int entity_sweep_begin(struct request *req, const char *entity_id, json_t *revoc
     return file_sweep(req, entity_id, revocations, delay_s, json_pack("{s:b}", "delayed", delay_s > 0));
 }
 
+/* No revocation is stored: a deleted entity's tokens are refused anyway, and none of a later generation can follow. */
+int entity_sweep_deleted(struct request *req, const json_t *ids)
+{
+    json_t *revocations = json_object(), *id;
+    size_t i;
+    request_own(req, revocations);
+    json_array_foreach(ids, i, id)
+        json_object_set_new(revocations, json_string_value(id), json_pack("{s:i}", "held", INT32_MAX));
+    return file_sweep(req, json_string_value(json_array_get(ids, 0)), revocations, 0,
+                      json_pack("{s:b}", IS_DELETION, true));
+}
+
 /* The verdict is the listing's, because `entity revoke` waits for all that is listed as revoked. */
 static int note_revoked(struct request *req, const struct credential *credential, json_t *found, void *revocations)
 {
@@ -52,6 +65,14 @@ static int note_revoked(struct request *req, const struct credential *credential
         json_array_append_new(found, json_pack("{s:s, s:s, s:s}", "namespace", req->namespace->id, "dir",
                                                credential->dir, "name", credential->name));
     return rc;
+}
+
+static int note_ended_with_token(struct request *req, const struct credential *credential, json_t *found,
+                                 void *revocations)
+{
+    const struct lease *lease = credential->lease;
+    bool is_spared = lease != NULL && (lease->outlives_token || lease_has_ended(lease));
+    return is_spared ? OK : note_revoked(req, credential, found, revocations);
 }
 
 int entity_sweep_only(struct request *req, const char *entity_id, json_t *revocations, const json_t *ids)
@@ -93,7 +114,10 @@ static bool is_superseded(struct request *req, const json_t *sweep)
 static int search_page(struct request *req, struct step *step)
 {
     json_t *revocations = json_map_at(step->sweep, "revocations"), *ids = json_array(), *revocation;
-    const struct credential_walk walk = {.entities = ids, .visit = note_revoked, .arg = revocations};
+    const struct credential_walk walk = {.entities = ids,
+                                         .visit = json_flag(step->sweep, IS_DELETION, false) ? note_ended_with_token
+                                                                                             : note_revoked,
+                                         .arg = revocations};
     struct credential_page page;
     const char *id;
     request_own(req, ids);
@@ -127,6 +151,8 @@ static int find_page(struct request *req, void *arg)
  */
 static int end_lease(struct request *req, const struct step *step, struct lease *lease)
 {
+    if (json_flag(step->sweep, IS_DELETION, false))
+        return lease_end(req, lease, END_WITH_OWNER, "");
     if (request_format(req) < FORMAT_2_7)
         json_object_set(lease->record, SWEPT_FOR, json_object_get(step->sweep, "entity"));
     int rc = lease_end(req, lease, END_REVOKED, arena_strndup(&req->arena, step->due->target, REVOKE_COMMAND_ID_LEN));

@@ -15,6 +15,11 @@ struct due;
 
 /* Schedules a sweep for an entity in the request's namespace. revocations: as for origin_match(). */
 int entity_sweep_begin(struct request *req, const char *entity_id, json_t *revocations, int64_t delay_s) MUST_CHECK;
+/*
+ * Schedules the end of the tokens of deleted entities, and of the leases that do not outlive a token. `ids` must not be
+ * empty. Needs FORMAT_2_7: an older node would take it for an explicit revocation of all leases.
+ */
+int entity_sweep_deleted(struct request *req, const json_t *ids) MUST_CHECK;
 /* Schedules a sweep of just the leases and tokens with these IDs and accessors, if the revocations cover them. */
 int entity_sweep_only(struct request *req, const char *entity_id, json_t *revocations, const json_t *ids) MUST_CHECK;
 /* Runs a sweep that is due, in the expiry worker. Blocks. */
