@@ -5,6 +5,8 @@
 #include <string.h>
 
 #include "base/json.h"
+#include "core/engine/field.h"
+#include "core/pipeline/probe.h"
 #include "core/pipeline/verdict.h"
 #include "core/records/approval/approval.h"
 #include "core/records/audit/audit.h"
@@ -16,6 +18,7 @@
 #include "core/records/policy/principal.h"
 
 #define ACCESSOR_FIELD {"accessor", FIELD_STRING, "The accessor of the held request's wrapping token."}
+#define HIDDEN_VALUE   "(hidden: you may not read this path)"
 
 const struct field sys_approval_fields[] = {ACCESSOR_FIELD, {0}};
 const struct field sys_approval_deny_fields[] = {
@@ -91,6 +94,72 @@ static int may_see_body(struct request *req, const struct approval *approval, bo
 {
     *ret_may = approval_is_by_caller(req, approval);
     return *ret_may ? OK : has_rule(req, approval, "control-group/request", ret_may);
+}
+
+/*
+ * ---- A secret's values. Clients write a whole secret to change one key, to roll it back or to copy it, so a held
+ * write may contain stored values. All values are hidden: hiding only those that are stored would confirm guesses ----
+ */
+
+/* Returns a new reference. A null stays, because it tells that a patch removes the key. */
+static json_t *hidden(json_t *value)
+{
+    return json_is_null(value) ? json_null() : json_string(HIDDEN_VALUE);
+}
+
+static json_t *with_hidden_members(json_t *object)
+{
+    json_t *shown = json_object(), *value;
+    const char *key;
+    json_object_foreach(object, key, value)
+        json_object_set_new_nocheck(shown, key, hidden(value));
+    return shown;
+}
+
+static json_t *without_secret(const struct route *route, const char *secret_field, json_t *body)
+{
+    json_t *shown = with_hidden_members(body), *value;
+    const char *name;
+    json_object_foreach(body, name, value) {
+        if (field_find(route->fields, name) == NULL)
+            continue;
+        if (strcmp(name, secret_field) != 0)
+            json_object_set(shown, name, value);
+        else if (json_is_object(value))
+            json_object_set_new(shown, name, with_hidden_members(value));
+    }
+    return shown;
+}
+
+/* Returns a new reference. If the path no longer leads to the request's mount, any parameter may be a secret. */
+static json_t *body_for_non_reader(struct request *req, const struct approval *approval, json_t *body)
+{
+    const struct probe_options options = {.operation = json_str(approval->record, "operation", ""),
+                                          .path = json_str(approval->record, "path", "")};
+    struct probe probe;
+    const struct namespace *was = namespace_visit(req, approval->token->namespace);
+    bool is_routed = probe_open(req, &options, &probe) == OK && probe.request->route != NULL &&
+                     json_str_is(approval->record, "mount", probe.request->mount->uuid);
+    namespace_visit(req, was);
+    req->err = (struct err){0};
+    const char *secret_field = is_routed ? probe.request->mount->engine->secret_field : NULL;
+    json_t *shown = !is_routed             ? with_hidden_members(body)
+                    : secret_field != NULL ? without_secret(probe.request->route, secret_field, body)
+                                           : json_incref(body);
+    probe_close(&probe);
+    return shown;
+}
+
+/* Replaces *body by what the caller may see of it, which the request owns. */
+static int hide_unreadable_values(struct request *req, const struct approval *approval, json_t **body)
+{
+    bool may_see_values = approval_is_by_caller(req, approval) || !operation_writes(approval_operation(approval));
+    int rc = may_see_values ? OK : approval_caller_may_read(req, approval, &may_see_values);
+    if (rc == OK && !may_see_values) {
+        *body = body_for_non_reader(req, approval, *body);
+        request_own(req, *body);
+    }
+    return rc;
 }
 
 /* ---- Showing ---- */
@@ -169,6 +238,8 @@ static int add_body(struct request *req, const struct approval *approval, bool i
         request_own(req, redacted);
         body = redacted;
     }
+    if (is_shown && (rc = hide_unreadable_values(req, approval, &body)) != OK)
+        return rc;
     json_object_set(data, "request_data", json_object_size(body) > 0 && is_shown ? body : json_null());
     if (json_object_size(body) > 0 && !is_shown)
         json_object_set_new(data, "request_data_hidden", json_true());

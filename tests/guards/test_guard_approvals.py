@@ -10,13 +10,14 @@ from typing import Any
 import pytest
 from guards.team import HOUR, SECRET, Team, about, child, each_failure, idle, inline_login, rule
 
-from lib.approvals import GONE, NOT_YET, Held, Office, Person, controlled, factor, held
+from lib.approvals import GONE, HIDDEN, NOT_YET, Held, Office, Person, controlled, factor, held
 from lib.client import Answer, Client
 from lib.events import MAY_SUBSCRIBE, Subscriber, metadata, refusal, subscribe_rule
 from lib.holds import Hold, holdable
 from lib.node import Node
 from lib.process import wait_for
 from lib.quarantine import two_sites
+from lib.remount import move_mount
 from lib.tenants import administrator, create_sealable
 
 SNAPSHOT = "sys/storage/raft/snapshot"
@@ -768,6 +769,7 @@ def test_a_controlled_path_sends_no_events_and_a_controlled_subscription_is_refu
 def test_only_the_requester_and_possible_approvers_see_a_request(team: Team, office: Office, bob: Person) -> None:
     alice = office.person("alice", controlled("kv/a", "update delete", factor(controls="update"), factor("ops", controls="delete")))
     request = held(alice.client.request("POST", "kv/a", {"x": "1"}, headers={"X-Coffer-Reason": "St%C3%B6rung 7"}))
+    office.set_policy("bob", rule("kv/a", "read"))
     for viewer, is_own in (alice, True), (bob, False):
         shown, listed = viewer.show(request).ok(200).data, viewer.inbox()[request.accessor]
         assert (shown["request_operation"], shown["request_path"], shown["request_data"]) == ("update", "kv/a", {"x": "1"})
@@ -792,7 +794,7 @@ def body_for(client: Client, request: Held) -> dict | None:
 @pytest.mark.parametrize("kind", ["service", "batch"])
 def test_the_body_is_shown_only_to_the_token_that_asked_and_to_tokens_with_the_rule(team: Team, office: Office, kind: str) -> None:
     alice = office.person("alice", controlled("kv/a", "update") + MAY_CREATE_TOKENS, token_policies="alice")
-    bob = office.person("bob", MAY_CREATE_TOKENS, "security")
+    bob = office.person("bob", MAY_CREATE_TOKENS + rule("kv/a", "read"), "security")
     asker, sibling = child(alice.client, type=kind), child(alice.client, type=kind)
     request = held(asker.write("kv/a", **SECRET))
     others = [sibling, alice.client, office.log_in("alice"), child(bob.client, policies=["bob"]),
@@ -804,11 +806,51 @@ def test_the_body_is_shown_only_to_the_token_that_asked_and_to_tokens_with_the_r
         bob.deny(request)
 
 
+@pytest.mark.parametrize(("method", "path", "body", "hidden"), [
+    ("POST", "kv/a", {"data": {"a": "1"}, "n": 5}, {"data": HIDDEN, "n": HIDDEN}),
+    ("POST", "v2/data/a", {"data": {"a": "1", "b": {"c": "2"}}, "options": {"cas": 1}}, {"data": {"a": HIDDEN, "b": HIDDEN}, "options": {"cas": 1}}),
+    ("POST", "inner/v2/data/new", {"data": {"a": "1"}, "stray": "2"}, {"data": {"a": HIDDEN}, "stray": HIDDEN}),
+    ("PATCH", "v2/data/a", {"data": {"a": "2", "b": None}}, {"data": {"a": HIDDEN, "b": None}})])
+def test_the_values_of_a_held_secret_are_shown_only_to_its_readers(team: Team, office: Office, bob: Person, method: str, path: str, body: dict,
+                                                                   hidden: dict) -> None:
+    team.admin.write("sys/namespaces/inner").ok()
+    for namespace in "", "inner/":
+        team.admin.write(f"{namespace}sys/mounts/v2", type="kv-v2").ok()
+    team.admin.write("v2/data/a", data={"a": "1"}).ok()
+    alice = office.person("alice", controlled(path, "create update patch"))
+    request = held(alice.client.patch(path, **body) if method == "PATCH" else alice.client.write(path, **body))
+    readers = [alice.client, team.root, office.person("carol", rule(path, "read"), "security").client]
+    others = [bob.client, office.log_in("alice"), office.person("dave", controlled(path), "security").client]
+    assert [body_for(client, request) for client in readers] == [body] * len(readers)
+    assert [body_for(client, request) for client in others] == [hidden] * len(others)
+    assert bob.show(request).ok(200).data["request_data"] == hidden
+
+
+@pytest.mark.parametrize("change", ["move", "replace", "upgrade"])
+def test_the_values_of_a_held_secret_stay_hidden_when_its_mount_changes(team: Team, office: Office, bob: Person, change: str) -> None:
+    request = held(office.person("alice", controlled("kv/keys/a", "create")).client.write("kv/keys/a", **SECRET))
+    if change == "upgrade":
+        team.admin.write("sys/mounts/kv/tune", options={"version": "2"}).ok()
+    else:
+        move_mount(team.admin, "kv", "old")
+    if change == "replace":
+        team.admin.write("sys/mounts/kv", type="transit").ok()
+    assert body_for(bob.client, request) == dict.fromkeys(SECRET, HIDDEN)
+
+
+@pytest.mark.parametrize(("path", "body"), [("v2/destroy/a", {"versions": [1]}), ("v2/metadata/a", {"max_versions": 1}),
+                                            ("sys/policies/acl/a", {"policy": "# nothing"}), ("auth/token/create", {"ttl": "1h"})])
+def test_an_approver_who_may_not_read_sees_the_parameters_that_are_no_secret(team: Team, office: Office, bob: Person, path: str, body: dict) -> None:
+    team.admin.write("sys/mounts/v2", type="kv-v2").ok()
+    assert body_for(bob.client, held(office.person("alice", controlled(path, "create update")).client.write(path, **body))) == body
+
+
 def test_a_request_waits_only_for_tokens_that_may_approve_it_from_either_namespace(team: Team, office: Office, bob: Person) -> None:
     team.admin.write("sys/namespaces/inner").ok()
     request = held(office.person("alice", controlled("kv/a", "update")).client.write("kv/a", **SECRET))
     assert not office.person("carol", groups="security", token_policies="default").inbox()[request.accessor]["can_approve"]
-    dave = office.person("dave", rule("inner/sys/control-group/*", "update"), "security", token_policies="dave")
+    office.set_policy("bob", rule("kv/a", "read"))
+    dave = office.person("dave", rule("inner/sys/control-group/*", "update") + rule("kv/a", "read"), "security", token_policies="dave")
     for approver in bob, dave:
         below = with_token(approver, approver.client.within(f"{team.name}/inner", approver.client.token))
         assert below.inbox()[request.accessor]["can_approve"] and body_for(below.client, request) == SECRET

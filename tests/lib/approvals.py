@@ -17,6 +17,7 @@ PASSWORD = "a password for tests"
 PASSWORD_HASH = "$2b$05$bwKmjNpnEhJP9Zyb/ejYw.YYz8e6UM0vajBpl2Bn.eIS2nsfONzL2"  # of low cost, so that logins are quick
 NOT_YET = "request needs further approval"
 GONE = "wrapping token is not valid or does not exist"
+HIDDEN = "(hidden: you may not read this path)"
 APPROVER = """
 path "sys/control-group/authorize" { capabilities = ["update"] }
 path "sys/control-group/request" { capabilities = ["update"] }

@@ -1200,6 +1200,12 @@
   request: POST sys/control-group/request?outsider
   in: [control_groups]
 
+- why: An approver who may not read a kv secret sees only the keys of a held write, since clients send stored values again.
+  at: data.request_data.*
+  request: POST sys/control-group/request
+  coffer: '"(hidden: you may not read this path)"'
+  in: [control_groups]
+
 - why: The first unwrap ends the request, so that it is executed at most once.
   at: "*"
   request: [POST sys/wrapping/unwrap?again, POST sys/control-group/request?again]

@@ -35,6 +35,33 @@ static bool lacks_entity_search(const struct upgrade_record *policy)
              upgrade_policy_grants(policy, "sudo", "identity/lookup/entities"));
 }
 
+static bool may_lead_to_kv(const struct upgrade_record *policy, const char *pattern)
+{
+    const char *path;
+    json_t *mount;
+    json_object_foreach((json_t *)upgrade_related(policy, "mounts"), path, mount) {
+        if (json_str_is(mount, "type", "kv") && strncmp(pattern, path, strnlen(path, strcspn(pattern, "+*{"))) == 0)
+            return true;
+    }
+    return false;
+}
+
+static bool holds_kv_writes(const struct upgrade_record *policy)
+{
+    json_t *rules = upgrade_policy_rules(policy), *rule;
+    bool holds = false;
+    size_t i;
+    json_array_foreach(rules, i, rule) {
+        const json_t *capabilities = json_list_at(rule, "capabilities");
+        bool writes = json_list_has(capabilities, "create") || json_list_has(capabilities, "update") ||
+                      json_list_has(capabilities, "patch");
+        holds |= writes && json_object_get(rule, "control_group") != NULL &&
+                 may_lead_to_kv(policy, json_str(rule, "path", ""));
+    }
+    json_decref(rules);
+    return holds;
+}
+
 /* ---- Secrets engines ---- */
 
 /* The server shows its default template if none is set. The default has only ever given one session name. */
@@ -167,6 +194,13 @@ const struct upgrade_rule upgrade_rules[] = {
      .mount = "sys",
      .path = "policies/acl/",
      .affects = upgrade_repeats_guard},
+    {.id = "held-kv-values",
+     .change = "If these policies hold a write to `kv` for approval, only approvers who may read the secret see its "
+               "values.",
+     .advice = "Give `read` on those secrets to approvers who must check the values.",
+     .mount = "sys",
+     .path = "policies/acl/",
+     .affects = holds_kv_writes},
 
     /* ---- Tokens and logins ---- */
     {.id = "child-token-policies",

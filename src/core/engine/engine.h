@@ -290,6 +290,11 @@ struct engine {
     enum lockout_names lockout;
     const char
         *wrapped_accessor; /* the member of a reply's data that is shown as wrapped_accessor when it is wrapped */
+    /*
+     * If it stores its clients' secrets: the field that has their keys and values. Parameters that a route does not
+     * declare count as such values too. A held request shows them only to those who may read its path.
+     */
+    const char *secret_field;
     /* A new mount: req->mount is it; data is what the caller sent as `options`. */
     int (*mounted)(struct request *req);
     /*

@@ -260,6 +260,7 @@ const struct engine kv_engine = {
     .routes = kv_v2_routes,
     .routes_of = routes_of,
     .routes_of_event = routes_of_event,
+    .secret_field = "data",
     .mounted = mounted,
     .upgrade = kv_upgrade,
     .move = kv_move,

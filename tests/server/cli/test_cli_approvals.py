@@ -13,7 +13,7 @@ import pytest
 import yaml
 
 from lib import settings
-from lib.approvals import Held, Office, Person, controlled, factor, held
+from lib.approvals import HIDDEN, Held, Office, Person, controlled, factor, held
 from lib.client import Client
 from lib.fixtures import _Nodes
 from lib.holds import Hold, holdable
@@ -88,6 +88,7 @@ def test_a_script_gets_status_2_and_commands_that_complete_the_request(team: Tea
     assert early.returncode == 2 and "the token stays valid" in early.stderr
     assert re.search(rf"{accessor} +{team.ann.name} +update {team.api_path} +waits for you +för the 100% case",
                      team.cli(team.bob, "approval", "list").stdout)
+    team.office.set_policy(team.bob.name, f'path "{team.api_path}" {{ capabilities = ["read"] }}')
     assert '"password": "new"' in team.cli(team.bob, "approval", "show", accessor).stdout
     assert "can now execute" in team.cli(team.bob, "approval", "approve", accessor).stdout
     assert team.cli(team.ann, "unwrap", token).returncode == 0 and team.stored() == {"password": "new"}
@@ -204,6 +205,22 @@ def test_an_approver_without_the_rule_is_told_that_parameters_are_hidden(team: T
     request = held(team.ann.client.write(team.api_path, data={"password": "new"}))
     shown = team.cli(team.office.person(f"eve-{unique}", groups=unique, token_policies="default"), "approval", "show", request.accessor).stdout
     assert "sys/control-group/request" in shown and "password" not in shown and "waits for you" not in shown
+
+
+@pytest.mark.parametrize("line", ["kv patch {0} a=b", "kv rollback -wait -version=1 {0}", "kv cp -wait {0} {0}-copy", "kv edit -wait {0}"])
+def test_a_command_that_writes_a_whole_secret_shows_an_approver_no_stored_value(team: Team, unique: str, line: str) -> None:
+    def look_and_deny() -> None:
+        request = team.pending()
+        shown.append(team.cli(team.bob, "approval", "show", request.accessor).stdout)
+        team.bob.deny(request).ok()
+
+    shown: list[str] = []
+    team.office.set_policy(team.ann.name, controlled(f"{team.api_path}*", "create read update", factor(unique, controls="create update")))
+    with ThreadPoolExecutor() as pool:
+        looking = pool.submit(look_and_deny)
+        team.cli(team.ann, *line.format(team.path).split(), VISUAL="sed -i '1c a: b'")
+        looking.result()
+    assert f'"password": "{HIDDEN}"' in shown[0] and "s3cret" not in shown[0]
 
 
 # ---- On a terminal ----
@@ -359,6 +376,7 @@ def test_a_requesters_text_reaches_the_approver_without_control_characters(team:
     hostile = "a\x1b[2J\r\n\x08\x7f\x9b\u202e\u200b\U000e0041é"
     body = {"data": {hostile: [hostile]}}
     team.office.admin.write(f"identity/entity/id/{team.ann.entity_id}", name="ann\u202e\nState approved")  # if the server allows it
+    team.office.set_policy(team.bob.name, f'path "{team.api_path}" {{ capabilities = ["read"] }}')
     request = held(team.ann.client.write(team.api_path, **body))
     for form in ("table", "json", "yaml"):
         shown, listed = (team.cli(team.bob, "approval", words[0], f"-format={form}", *words[1:]).stdout

@@ -208,6 +208,7 @@ def test_a_request_that_is_held_although_the_page_forbade_it_is_no_success(site:
 # ---- Approving and denying ----
 
 def test_an_approver_sees_reason_and_parameters_as_text_and_denies_with_a_reason(site: Node, tab: Browser, requester: Callable, approver: Person, unique: str) -> None:
+    site.root.write(f"sys/policies/acl/{approver.name}", policy=f'path "secret/data/{unique}" {{ capabilities = ["read"] }}').ok()
     ann = requester("update")
     request = held(ann.client.request("POST", f"secret/data/{unique}", {"data": {"note": "<i>a\u202eb</i>"}}, headers={"X-Coffer-Reason": "<b>urgent</b>"}))
     enter(site, tab, approver, "#/secrets/")

@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 
 from lib import released, settings
+from lib.approvals import controlled
 from lib.auto_seal import initialise
 from lib.aws_identities import ROLE, Identity, configure
 from lib.client import Client
@@ -59,6 +60,8 @@ RECORDS: list[tuple[str, dict[str, Any], str]] = [
         (rule("kv/*", "read", "delete") + rule("kv/data/prod/*", "deny") + rule("kv/prod/", "deny"), ""),
         (rule("secret/*", "deny") + rule("secret/data/app/*", "read") + rule("secret/metadata/*", "delete"), "policy-guards"),
         (rule("kv/+/prod/*", "deny"), "policy-guards"),
+        (controlled("secret/*", "read update"), "held-kv-values policy-guards"),
+        (controlled("secret/*", "read") + controlled("transit/*", "update"), "policy-guards"),
         (rule("*", "update", "sudo", "read") + rule("secret/config", "read"), "policy-exceptions"),
         ((settings.TOP / "src/cli/setup/templates/admin-policy.hcl").read_text(), "")])),
 

@@ -85,6 +85,8 @@ int approval_count(struct request *req, struct approval *approval, const json_t 
 
 /* Whether the caller's own policies would let it make the same request. */
 int approval_caller_could_ask(struct request *req, const struct approval *approval, bool *ret_could) MUST_CHECK;
+/* Whether they let it read the request's path, without an approval. */
+int approval_caller_may_read(struct request *req, const struct approval *approval, bool *ret_may) MUST_CHECK;
 /* The number of entities whose approval would count for a factor, up to the number that it needs. */
 int approval_count_candidates(struct request *req, const struct approval *approval, const json_t *factor,
                               int64_t *ret_n) MUST_CHECK;

@@ -256,15 +256,23 @@ enum operation approval_operation(const struct approval *approval)
     return operation;
 }
 
+/* The token's ACL, with its templates filled as for the held request's path. */
+static int find_acl_at_path(struct request *req, const struct approval *approval, struct token *token,
+                            struct acl **ret_acl)
+{
+    size_t own_folding = req->folds_behind;
+    req->folds_behind = (size_t)json_int(approval->record, "folds_behind", 0);
+    int rc = policy_acl(req, token, NULL, ret_acl);
+    req->folds_behind = own_folding;
+    return rc;
+}
+
 /* ERR_DENIED if the token may not ask. Limits on parameters and wrapping are left to the execution. */
 static int find_factors(struct request *req, const struct approval *approval, struct token *token, json_t **ret_factors)
 {
     const char *path = json_str(approval->record, "guarded_path", "");
-    size_t own_folding = req->folds_behind;
     struct acl *acl;
-    req->folds_behind = (size_t)json_int(approval->record, "folds_behind", 0);
-    int rc = policy_acl(req, token, NULL, &acl);
-    req->folds_behind = own_folding;
+    int rc = find_acl_at_path(req, approval, token, &acl);
     if (rc != OK)
         return rc;
     struct acl_verdict verdict = acl_check(req, acl, approval_operation(approval), path, NULL);
@@ -304,6 +312,17 @@ int approval_caller_could_ask(struct request *req, const struct approval *approv
     int rc = find_factors(req, approval, req->token, &unused);
     *ret_could = rc == OK;
     return rc == ERR_DENIED ? OK : rc;
+}
+
+int approval_caller_may_read(struct request *req, const struct approval *approval, bool *ret_may)
+{
+    struct acl *acl;
+    int rc = find_acl_at_path(req, approval, req->token, &acl);
+    if (rc != OK)
+        return rc;
+    *ret_may = acl_check(req, acl, OP_READ, json_str(approval->record, "guarded_path", ""), NULL).allowed;
+    acl_unref(acl);
+    return OK;
 }
 
 /* Whoever has made a secret ID for an approver's role could otherwise approve their own request with it. */
