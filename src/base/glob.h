@@ -12,5 +12,9 @@
 bool glob_fits(const char *pattern, const char *text);
 /* Whether it fits any pattern of an array of strings; NULL and an empty one have none. */
 bool glob_list_fits(const json_t *patterns, const char *text);
+/* Whether some text fits both patterns. */
+bool glob_overlaps(const char *a, const char *b);
+/* Whether it overlaps any pattern of an array of strings, which may be NULL. */
+bool glob_list_overlaps(const json_t *patterns, const char *other);
 
 #endif

@@ -28,7 +28,7 @@ static bool is_upgrade(const struct request *req)
     return is_websocket;
 }
 
-/* A subscription without rights gets no error, only no events. This lets a client check its rights beforehand. */
+/* A subscription gets no error if it may see only other paths. This lets a client check its rights beforehand. */
 static int add_event_types(struct request *req)
 {
     struct acl *acl;

@@ -26,6 +26,9 @@ def subscribe_rule(path: str, *types: str) -> str:
     return f'path "{path}" {{\n capabilities = ["subscribe"]\n subscribe_event_types = {json.dumps(types or ["*"])}\n}}\n'
 
 
+MAY_SUBSCRIBE_IN_VAIN = MAY_SUBSCRIBE + subscribe_rule("never-written")
+
+
 def target(pattern: str, query: dict[str, Any]) -> str:
     return f"/v1/sys/events/subscribe/{pattern}?{urllib.parse.urlencode({'json': 'true', **query}, doseq=True)}"
 

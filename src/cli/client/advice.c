@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cli/client/api.h"
+#include "cli/client/event_stream.h"
 #include "cli/options.h"
 #include "http/http.h"
 
@@ -157,6 +158,8 @@ static const struct {
      "script, add -wait."},
     {403, "needs approval by", NULL, "to ask for approval, send the request with \"coffer read\" or \"coffer write\"."},
     {403, "may not approve it", NULL, "\"coffer approval list\" shows the requests that you may approve."},
+    {403, EVENT_STREAM_NO_RULE, NULL,
+     "for kv, add \"subscribe\" and subscribe_event_types = [\"kv*\"] to the rule that allows reading the secrets."},
     {403, "", lacks_token_at_secondary,
      "a secondary site has no logins. Set VAULT_TOKEN to a token that it has copied from the primary, or to one from "
      "\"coffer operator generate-root -dr-token\"."},

@@ -9,7 +9,8 @@
 
 #include "cli/cli_private.h"
 
-#define EVENT_STREAM_GONE 410 /* cli->status when missed events can no longer be fetched */
+#define EVENT_STREAM_NO_RULE "no event could reach" /* in a 403: a policy lacks "subscribe" */
+#define EVENT_STREAM_GONE    410                    /* cli->status when missed events can no longer be fetched */
 
 struct event_stream {
     const char *pattern;

@@ -186,6 +186,8 @@ static bool reconnect_streams(struct cli *cli, struct failover *failover, struct
         watch->failures = watch->pause_ms = 0;
         return true;
     }
+    if (strstr(buf_str(&cli->failure), EVENT_STREAM_NO_RULE) != NULL) /* no failover will mend that */
+        watch->failures = MAX(watch->failures, QUIET_FAILURES);
     if (++watch->failures == QUIET_FAILURES + 1)
         cli_fail(cli, "coffer run: cannot watch for changes, and keeps trying");
     connect_later(watch);

@@ -106,6 +106,9 @@ def test_it_prints_a_line_for_each_event_of_its_namespaces_and_filter_until_the_
 def test_a_refusal_ends_it_with_the_reason(app: App, env: Env) -> None:
     done = coffer(env, "events", "subscribe", "-filter=path == a", "kv*")
     assert done.returncode == 2 and "invalid filter at byte 1" in done.stderr
+    app.allow(SUBSCRIBE)
+    done = coffer(env, "events", "subscribe", "kv*")
+    assert done.returncode == 2 and "no event could reach this token" in done.stderr and 'add "subscribe"' in done.stderr
     app.allow('path "other" { capabilities = ["read"] }')
     done = coffer(env, "events", "subscribe", "kv*")
     assert done.returncode == 2 and "permission denied" in done.stderr
@@ -204,6 +207,17 @@ def test_a_secret_that_is_gone_is_warned_of_with_rights_on_its_data_alone(app: A
         assert run.line() == "second"
         app.root.request(method, path.format(app.name), body={"versions": [2]}).ok()
         wait_for("it warns", lambda: "keeps the old value" in run.errors())
+
+
+def test_run_names_a_rule_for_events_that_is_removed_and_catches_up_once_it_is_back(app: App, env: Env) -> None:
+    program = ("sh", "-c", "trap 'cat $KEY; echo' USR1; echo ready; while :; do sleep 0.1; done")
+    with Run(env, app.option.replace("-env", "-file"), "-on-change=SIGUSR1", program=program) as run:
+        assert run.line() == "ready"
+        app.allow(f'{SUBSCRIBE}path "{app.path}" {{ capabilities = ["read"] }}')
+        wait_for("it warns", lambda: "no event could reach this token" in run.errors(), timeout=60)
+        app.put(KEY="second")
+        app.allow(f'{SUBSCRIBE}path "{app.path}" {{ capabilities = ["read"] }}\n{subscribe_rule(app.path)}')
+        assert run.line() == "second"
 
 
 def test_a_program_gets_the_secret_of_a_mount_that_is_moved_into_place(app: App, env: Env) -> None:

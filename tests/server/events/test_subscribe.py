@@ -12,10 +12,13 @@ from typing import Any
 import pytest
 from websockets.sync.client import connect
 
+from lib.approvals import Office
+from lib.budgets import client_with
 from lib.client import Client
 from lib.events import (
     CLOSE,
     MAY_SUBSCRIBE,
+    MAY_SUBSCRIBE_IN_VAIN,
     PING,
     PONG,
     TEXT,
@@ -124,9 +127,50 @@ def test_a_bad_query_is_refused_before_the_upgrade(root: Client, pattern: str, q
 # ---- Who receives events ----
 
 def test_subscribing_takes_a_token_that_may_read_the_pattern(server: Node, policy_token: PolicyToken) -> None:
-    client = policy_token('path "sys/events/subscribe/kv*" { capabilities = ["read"] }')
+    client = policy_token('path "sys/events/subscribe/kv*" { capabilities = ["read"] }\n' + subscribe_rule("*"))
     assert [refusal(server.client())[0], refusal(client, "*")[0]] == [403, 403]
     Subscriber(client, "kv-v2/*").socket.close()
+
+
+@pytest.mark.parametrize(("rules", "pattern", "namespaces", "status"), [
+    ("", "kv*", [], 403),
+    ('path "kv/*" { capabilities = ["subscribe"] }', "kv*", [], 403),
+    ('path "kv/*" {\ncapabilities = ["read"]\nsubscribe_event_types = ["*"]\n}', "kv*", [], 403),
+    (subscribe_rule("kv/*") + 'path "kv/*" { capabilities = ["deny"] }', "kv*", [], 403),
+    (subscribe_rule("kv/{{identity.entity.name}}"), "kv*", [], 403),
+    (subscribe_rule("kv/*", "kv-v1/*", "lease/*"), "kv-v2/*", [], 403),
+    (subscribe_rule("kv/*", "*-write"), "*-patch", [], 403),
+    (subscribe_rule("kv/*", "*-write"), "kv*", [], 101),
+    (subscribe_rule("kv/*", "lease/*", "kv-v2/data-write"), "*/data-*", [], 101),
+    (subscribe_rule("not-mounted-yet/*", "kv*"), "kv-v2/data-write", [], 101),
+    (subscribe_rule("a/kv/*"), "kv*", [], 403),
+    (subscribe_rule("a/kv/*"), "kv*", ["ab", "b*"], 403),
+    (subscribe_rule("a/b/kv/*"), "kv*", ["a"], 403),
+    (subscribe_rule("a/kv/*"), "kv*", ["/a/"], 101),
+    (subscribe_rule("a/*"), "kv*", ["*/b"], 101),
+    (subscribe_rule("a/+/kv/*"), "kv*", ["a/b"], 101),
+    (subscribe_rule("a*"), "kv*", [], 101)])
+def test_a_subscription_is_refused_only_if_no_event_could_reach_it(root: Client, unique: str, rules: str, pattern: str, namespaces: list[str],
+                                                                   status: int) -> None:
+    for parent, name in ("", unique), (unique, "a"), (f"{unique}/a", "b"):
+        root.within(parent).write(f"sys/namespaces/{name}").ok(200)
+    with RawSubscriber(client_with(root.within(unique), listener=MAY_SUBSCRIBE + rules), pattern, namespaces=namespaces) as subscriber:
+        assert subscriber.status == status
+        assert status == 101 or f'"subscribe" and with subscribe_event_types that match "{pattern}"' in subscriber.refusal()[1]
+
+
+def test_a_rule_for_the_parent_or_a_sibling_does_not_open_a_subscription_in_a_namespace(root: Client, policy_token: PolicyToken, unique: str) -> None:
+    root.write(f"sys/namespaces/{unique}").ok(200)
+    may_subscribe = MAY_SUBSCRIBE.replace("sys/", f"{unique}/sys/")
+    for path, status in ("kv/*", 403), (f"{unique}b/kv/*", 403), ("+/kv/*", 101), (f"{unique}/kv/a", 101):
+        with RawSubscriber(root.within(unique, policy_token(may_subscribe + subscribe_rule(path)).token)) as subscriber:
+            assert subscriber.status == status, path
+
+
+def test_a_socket_closes_when_its_last_rule_for_events_is_removed(root: Client, policy_token: PolicyToken, unique: str, kv: str) -> None:
+    with Subscriber(policy_token(MAY_SUBSCRIBE + subscribe_rule(f"{kv}/a"))) as subscriber:
+        root.write(f"sys/policies/acl/{unique}-p1", policy=MAY_SUBSCRIBE + subscribe_rule(f"{kv}/a", "lease/*")).ok(204)
+        assert subscriber.closed()[0] == 1008
 
 
 @pytest.mark.sanitized
@@ -154,7 +198,7 @@ def test_a_rule_that_expires_allows_no_further_event(root: Client, policy_token:
 
 
 def test_groups_and_templates_count_as_they_are_at_each_event(server: Node, root: Client, unique: str, kv: str) -> None:
-    root.write(f"sys/policies/acl/{unique}", policy=MAY_SUBSCRIBE).ok(204)
+    root.write(f"sys/policies/acl/{unique}", policy=MAY_SUBSCRIBE_IN_VAIN).ok(204)
     root.write(f"sys/policies/acl/{unique}-own", policy=subscribe_rule(kv + "/{{identity.entity.name}}")).ok(204)
     root.write(f"sys/auth/{unique}", type="userpass").ok(204)
     root.write(f"auth/{unique}/users/ann", password="a password", policies=unique).ok(204)
@@ -167,6 +211,16 @@ def test_groups_and_templates_count_as_they_are_at_each_event(server: Node, root
             assert subscriber.paths(1) == [f"{kv}/{name}"]
         root.write(f"identity/entity/id/{auth['entity_id']}", disabled=True).ok()
         assert subscriber.closed()[0] == 1008
+
+
+def test_a_template_in_the_policy_of_a_group_opens_a_subscription(root: Client, unique: str, kv: str) -> None:
+    root.write(f"sys/namespaces/{unique}-people").ok(200)
+    office = Office(root.within(f"{unique}-people"))
+    ann = office.person("ann", MAY_SUBSCRIBE)
+    assert refusal(ann.client)[0] == 403
+    office.set_policy("own", subscribe_rule(kv + "/{{identity.entity.name}}"))
+    office.admin.write("identity/group", policies=["own"], member_entity_ids=[ann.entity_id]).ok(200)
+    Subscriber(ann.client).socket.close()
 
 
 @pytest.mark.parametrize("kind", ["service", "batch"])
@@ -183,7 +237,7 @@ def test_the_socket_closes_when_the_parent_of_its_token_is_revoked(server: Node,
 
 @pytest.mark.parametrize("options", [{"ttl": "2s", "type": "batch"}, {"num_uses": 1}])
 def test_the_socket_closes_when_its_token_runs_out(policy_token: PolicyToken, options: dict[str, Any]) -> None:
-    with Subscriber(policy_token(MAY_SUBSCRIBE, **options)) as subscriber:
+    with Subscriber(policy_token(MAY_SUBSCRIBE_IN_VAIN, **options)) as subscriber:
         assert subscriber.closed()[0] == 1008
 
 
@@ -262,7 +316,7 @@ def test_a_slow_client_is_closed_and_never_skipped_and_holds_up_nobody(root: Cli
     """Also tests that a ping gives an idle client its position in the event stream, because that takes ten seconds too."""
     paths = [f"{kv}/{'<' * 1000}/{n}" for n in range(80)]
     closed = metric(root, "too_slow_total")
-    with RawSubscriber(root) as never, Subscriber(root) as quick, RawSubscriber(policy_token(MAY_SUBSCRIBE)) as quiet:
+    with RawSubscriber(root) as never, Subscriber(root) as quick, RawSubscriber(policy_token(MAY_SUBSCRIBE_IN_VAIN)) as quiet:
         put(root, *paths)
         assert quick.paths(len(paths)) == paths
         opcode, position = quiet.next_frame()

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from lib.events import MAY_SUBSCRIBE, RawSubscriber, Subscriber, last_event_id, metadata, refusal
+from lib.events import MAY_SUBSCRIBE_IN_VAIN, RawSubscriber, Subscriber, last_event_id, metadata, refusal
 from lib.node import Node
 from lib.process import wait_for
 from lib.tenants import administrator
@@ -25,6 +25,8 @@ def test_sockets_are_limited_for_each_client_each_tenant_and_the_node(nodes: Any
     root = start(nodes, "events.few_sockets=error").root
     first, other = administrator(root, "a"), administrator(root, "b")
     second = administrator(first, "below")
+    for admin in first, other, second:
+        admin.write("sys/policies/acl/admin", policy=MAY_SUBSCRIBE_IN_VAIN).ok(204)
     with contextlib.ExitStack() as sockets:
         for client, count, error in ((first, 2, "a client may have at most 2 "), (second, 1, "a tenant may have at most 3 "),
                                      (other, 2, "a client may have at most 2 "), (root, 1, "a node serves at most 6 ")):
@@ -104,7 +106,7 @@ def test_replay_goes_on_across_a_restart_and_a_rotation_but_not_across_a_restore
 @pytest.mark.needs_root
 def test_a_seal_closes_the_sockets_and_wipes_their_tokens_and_events(nodes: Any) -> None:
     node = start(nodes)
-    node.root.write("sys/policies/acl/listener", policy=MAY_SUBSCRIBE).ok(204)
+    node.root.write("sys/policies/acl/listener", policy=MAY_SUBSCRIBE_IN_VAIN).ok(204)
     batch = node.root.write("auth/token/create", type="batch", policies=["listener"]).ok(200).auth["client_token"]
     with Subscriber(node.root) as subscriber, Subscriber(node.client(batch)) as other:
         node.root.write("kv/data/a-telling-name", data={}).ok(200)

@@ -7,7 +7,7 @@ import pytest
 
 from lib.budgets import SEES_ALL, client_with, many_rules, many_types, tenant
 from lib.client import Client
-from lib.events import MAY_SUBSCRIBE, RawSubscriber, Subscriber, metadata, refusal, subscribe_rule
+from lib.events import MAY_SUBSCRIBE, MAY_SUBSCRIBE_IN_VAIN, RawSubscriber, Subscriber, metadata, refusal, subscribe_rule
 from lib.node import Node
 from lib.process import wait_for
 from lib.production import NAMESPACE, Production
@@ -43,7 +43,7 @@ def test_subscriptions_beyond_a_tenants_budget_are_refused_by_name_until_others_
     admin, other = tenant(small.root, unique), tenant(small.root, unique + "b")
     modest = client_with(admin, modest=SEES_ALL)
     with contextlib.ExitStack() as stack:
-        growing = stack.enter_context(Subscriber(client_with(admin, growing=MAY_SUBSCRIBE)))
+        growing = stack.enter_context(Subscriber(client_with(admin, growing=MAY_SUBSCRIBE_IN_VAIN)))
         for name in "abcd":
             socket = stack.enter_context(Subscriber(client_with(admin, **{name: many_types(name, 9000)})))
             admin.write("kv/data/a", data={}).ok()

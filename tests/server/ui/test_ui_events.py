@@ -66,3 +66,17 @@ def test_without_the_right_to_subscribe_there_is_no_socket_and_no_error(site: No
     browser.press("Save")
     browser.sees("− newer")
     assert browser.driver.execute_script("return document.querySelector('coffer-subscription').socket") is None
+
+
+def test_a_refused_subscription_shows_no_error_and_a_conflict_is_still_found(site: Node, browser: Browser) -> None:
+    policy = rules({"secret/data/app/*": "read update", "sys/events/subscribe/*": "read"})
+    log_in(site, browser, token_with(site, "in-vain", policy), "#/secrets/")
+    browser.driver.execute_script("""window.sockets = [];
+        window.WebSocket = class extends WebSocket { constructor(...given) { super(...given); sockets.push(this); } };""")
+    visit(browser, "#/kv/secret/app/db?edit=1")
+    browser.fill_labelled("Value", " mine")
+    wait_for("the socket is refused", lambda: browser.driver.execute_script("return sockets[0]?.readyState === WebSocket.CLOSED"))
+    site.root.write("secret/data/app/db", data={"key": "newest"}).ok()
+    assert not browser.driver.find_elements("css selector", ".notice")
+    browser.press("Save")
+    browser.sees("− newest")

@@ -10,6 +10,7 @@
 #include "core/context/core_private.h"
 #include "core/node/events/events_private.h"
 #include "event/filter.h"
+#include "core/records/policy/policy.h"
 #include "core/records/request/request_run.h"
 #include "core/records/token/token.h"
 #include "raft/log.h"
@@ -105,6 +106,27 @@ static json_t *without_outer_slashes(const json_t *patterns)
     return trimmed;
 }
 
+/* A subscription that no event can reach would look like one to secrets that never change. */
+static int check_rules(struct request *req, const struct events_query *query)
+{
+    json_t *namespaces = without_outer_slashes(query->namespaces);
+    struct acl *acl;
+    bool may_get_events;
+    request_own(req, namespaces);
+    int rc = policy_acl(req, req->token, NULL, &acl);
+    if (rc != OK)
+        return rc;
+    rc = acl_may_allow_events(req, acl, (struct event_scope){query->pattern, namespaces}, &may_get_events);
+    acl_unref(acl);
+    if (rc != OK || may_get_events)
+        return rc;
+    req->denial_reason = "no_event_rule";
+    return fail(req, ERR_DENIED,
+                "permission denied: no event could reach this token. It needs a rule for the events' paths, in the "
+                "subscribed namespaces, with \"subscribe\" and with subscribe_event_types that match \"%.100s\"",
+                query->pattern);
+}
+
 static void reply_grant(struct request *req, const struct events_query *query, const char *id)
 {
     json_t *grant = json_pack(
@@ -141,6 +163,8 @@ int events_grant(struct request *req, const struct events_query *query)
 {
     uint32_t tag;
     int rc = check_query(req, query);
+    if (rc == OK && query->is_upgrade)
+        rc = check_rules(req, query);
     if (rc == OK)
         rc = event_id_cluster_tag(req->core, &tag);
     return rc == OK ? reply_to_query(req, query, tag) : rc;

@@ -51,6 +51,14 @@ static int find_token(struct request *req, const struct grant *grant, struct tok
     return (*ret_token)->num_uses < 0 ? ERR_DENIED : token_check_address(req, *ret_token);
 }
 
+/* A socket that has lost its last rule is closed, so that its client does not wait in vain. */
+static int check_event_rules(struct request *req, const struct grant *grant, const struct acl *acl)
+{
+    bool may_get_events;
+    int rc = acl_may_allow_events(req, acl, (struct event_scope){grant->pattern, grant->namespaces}, &may_get_events);
+    return rc == OK && !may_get_events ? ERR_DENIED : rc;
+}
+
 static int update_acl(struct request *req, struct subscription *sub, struct token *token)
 {
     struct acl *acl;
@@ -64,8 +72,9 @@ static int update_acl(struct request *req, struct subscription *sub, struct toke
     sub->acl = capabilities & CAP_ROOT ? NULL : event_acl_new(&sub->tenant->acls, acl);
     sub->acl_expires_ns = acl_expires_ns(acl);
     event_acl_free(old);
+    rc = capabilities & (CAP_ROOT | CAP_READ) ? check_event_rules(req, &sub->grant, acl) : ERR_DENIED;
     acl_unref(acl);
-    return capabilities & (CAP_ROOT | CAP_READ) ? OK : ERR_DENIED;
+    return rc;
 }
 
 /* Shortens wait_ms so that the wait ends by end_ms, which is a cluster time, or 0 for never. */

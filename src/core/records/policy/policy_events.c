@@ -12,9 +12,12 @@
 #include <search.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/budget.h"
 #include "base/glob.h"
+#include "core/engine/request.h"
+#include "core/records/namespace/namespace.h"
 #include "core/records/policy/policy_private.h"
 
 #define MATCHER_OVERHEAD 48 /* for each rule, with the padding of its text */
@@ -278,4 +281,50 @@ void event_acl_each_prefix(const struct event_acl *acl, void (*visit)(void *arg,
             if (rule->limits.event_types != NULL)
                 visit(arg, rule->pattern.text, rule->pattern.first_wild);
     }
+}
+
+/* ---- Whether a subscription could get any event ---- */
+
+/* below: a namespace relative to the request's, with its last slash. */
+static bool asks_for_subtree(struct request *req, struct event_scope scope, const char *below)
+{
+    return glob_list_overlaps(scope.namespaces, arena_strndup(&req->arena, below, strlen(below) - 1)) ||
+           glob_list_overlaps(scope.namespaces, arena_join(&req->arena, below, "*", NULL));
+}
+
+/* A rule that spells out a namespace below the request's matches only events of that one, and of those below it. */
+static int reaches_scope(struct request *req, const struct rule_pattern *pattern, struct event_scope scope,
+                         bool *ret_reaches)
+{
+    size_t own_len = strlen(req->namespace->path), len = 0;
+    const char *slash = memrchr(pattern->text, '/', MIN(pattern->first_wild, pattern->len));
+    const char *dir =
+        arena_strndup(&req->arena, pattern->text, slash != NULL ? (size_t)(slash - pattern->text) + 1 : 0);
+    const struct namespace *named;
+    *ret_reaches = pattern_touches(pattern, req->namespace->path);
+    if (!*ret_reaches || strlen(dir) <= own_len)
+        return OK;
+    int rc = namespace_resolve(req, dir, &named, &len);
+    if (rc == OK && strlen(named->path) > own_len)
+        *ret_reaches = asks_for_subtree(req, scope, named->path + own_len);
+    return rc;
+}
+
+static int has_rule_for_scope(struct request *req, const struct acl *acl, struct event_scope scope, bool *ret_has)
+{
+    int rc = OK;
+    *ret_has = acl->is_root;
+    for (size_t i = 0; rc == OK && !*ret_has && i < acl->n_rules; i++) {
+        const struct acl_rule *rule = &acl->rules[i];
+        if ((rule->capabilities & ~rule->limits.controlled & CAP_SUBSCRIBE) != 0 &&
+            glob_list_overlaps(rule->limits.event_types, scope.types))
+            rc = reaches_scope(req, &rule->pattern, scope, ret_has);
+    }
+    return rc;
+}
+
+int acl_may_allow_events(struct request *req, const struct acl *acl, struct event_scope scope, bool *ret_may)
+{
+    int rc = has_rule_for_scope(req, acl, scope, ret_may);
+    return rc == OK && *ret_may && acl->ceiling != NULL ? acl_may_allow_events(req, acl->ceiling, scope, ret_may) : rc;
 }

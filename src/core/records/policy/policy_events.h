@@ -8,13 +8,30 @@
 #ifndef COFFER_CORE_RECORDS_POLICY_POLICY_EVENTS_H
 #define COFFER_CORE_RECORDS_POLICY_POLICY_EVENTS_H
 
+#include <jansson.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/err.h"
+
 struct acl;
 struct event_acl;
+struct request;
 struct route;
+
+/* What a subscription asks for. */
+struct event_scope {
+    const char *types;        /* a glob */
+    const json_t *namespaces; /* globs for further namespaces below the request's, without outer slashes */
+};
+
+/*
+ * Whether any rule could allow an event in the scope. False is certain; true is not, since other rules may beat that
+ * one, and its paths may never have such events.
+ */
+int acl_may_allow_events(struct request *req, const struct acl *acl, struct event_scope scope,
+                         bool *ret_may) MUST_CHECK;
 
 /* The layers that a tenant's ACLs share. Their memory is charged to the tenant's budget. */
 struct event_acl_pool {
