@@ -137,10 +137,15 @@ bool prompt_is_attended(struct cli *cli)
            tcgetpgrp(STDIN_FILENO) == getpid() && getenv("CI") == NULL;
 }
 
+bool prompt_confirms(struct cli *cli)
+{
+    return !option_flag(cli, "yes") && !option_flag(cli, "output-curl-string") && !option_flag(cli, "output-policy") &&
+           prompt_is_attended(cli);
+}
+
 int prompt_confirm(struct cli *cli, const char *consequence, ...)
 {
-    if (option_flag(cli, "yes") || option_flag(cli, "output-curl-string") || option_flag(cli, "output-policy") ||
-        !prompt_is_attended(cli))
+    if (!prompt_confirms(cli))
         return EXIT_OK;
     const char *namespace = option_text(cli, "namespace");
     va_list args;

@@ -35,6 +35,8 @@ bool prompt_yes(const char *question);
     }
 extern const struct option_def prompt_yes_option[];
 
+/* Whether prompt_confirm() would ask. */
+bool prompt_confirms(struct cli *cli);
 /*
  * Before something that cannot be undone: says what will happen, and asks whether to go on. A script is never asked,
  * nor is anybody who gave -yes or whose request is only printed. Returns an exit code; EXIT_OK means go on.

@@ -401,12 +401,17 @@ int api_probe(struct cli *cli, const char *path, json_t **ret_reply)
 }
 
 /* Versions and other fields overlap with those of Vault and OpenBao. An unhealthy node has this one, too. */
-bool api_is_coffer(struct cli *cli)
+const char *api_coffer_version(struct cli *cli)
 {
     json_t *health;
     if (api_preflight(cli, "sys/health", &health) != OK)
         health = cli_keep(cli, json_read(cli->body.data, cli->body.len));
-    return json_object_get(health, "disk_space") != NULL;
+    return json_object_get(health, "disk_space") != NULL ? json_str(health, "version", "") : NULL;
+}
+
+bool api_is_coffer(struct cli *cli)
+{
+    return api_coffer_version(cli) != NULL;
 }
 
 /*

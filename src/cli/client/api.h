@@ -38,12 +38,14 @@ int api_preflight_query(struct cli *cli, const char *path, json_t *query, json_t
 int api_probe(struct cli *cli, const char *path, json_t **ret_reply) MUST_CHECK;
 
 /*
- * Marks the following calls as ones that the user did not ask for. On routes with ROUTE_OPTIONAL, Coffer then spends no
+ * Marks the following calls as ones that the user did not ask for. For help and ROUTE_OPTIONAL, Coffer then spends no
  * use of the token and audits no refusal. Other servers do both.
  */
 void api_set_optional(struct cli *cli, bool is_optional);
 /* Asks the server, at no cost to the token. */
 bool api_is_coffer(struct cli *cli);
+/* The same; returns the version, or NULL for another server. */
+const char *api_coffer_version(struct cli *cli);
 
 /* As api_call(), but leaves the answer unread in cli->body. */
 int api_fetch(struct cli *cli, const char *method, const char *path, json_t *query, json_t *body) MUST_CHECK;

@@ -139,8 +139,7 @@ static int approval_show(struct cli *cli)
 static int confirm_approval(struct cli *cli)
 {
     json_t *reply;
-    if (option_flag(cli, "yes") || option_flag(cli, "output-curl-string") || option_flag(cli, "output-policy") ||
-        !prompt_is_attended(cli))
+    if (!prompt_confirms(cli))
         return EXIT_OK;
     if (send_accessor(cli, "sys/approvals/lookup", NULL, &reply) != OK)
         return cli_fail(cli, "Error reading the request");

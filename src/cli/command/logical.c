@@ -9,6 +9,7 @@
 #include "cli/data_args.h"
 #include "cli/options.h"
 #include "cli/output/output.h"
+#include "cli/output/printable.h"
 #include "cli/prompt.h"
 
 static int read_raw(struct cli *cli, const char *path, json_t *query)
@@ -52,6 +53,32 @@ static int print_recovery_keys(struct cli *cli, const json_t *secret)
                        (long long)json_int(data, "n", 0), (long long)json_int(data, "t", 0));
 }
 
+/*
+ * What the path's help says is lost by the operation ("post" or "delete"); NULL if it does not say. Other servers, and
+ * Coffer before 2.7, are not asked: their help lacks that, and would spend a use of the token.
+ */
+static const json_t *find_loss(struct cli *cli, const char *path, const char *operation)
+{
+    const char *version = api_coffer_version(cli);
+    json_t *help = NULL;
+    if (version == NULL || strverscmp(version, "2.7") < 0)
+        return NULL;
+    api_set_optional(cli, true);
+    int rc = api_preflight_query(cli, path, json_pack("{s:s}", "help", "1"), &help);
+    api_set_optional(cli, false);
+    json_t *paths = rc == OK ? json_map_at(json_map_at(help, "openapi"), "paths") : NULL;
+    const json_t *item = json_object_size(paths) == 1 ? json_object_iter_value(json_object_iter(paths)) : NULL;
+    return json_map_at(json_map_at(item, operation), "x-coffer-loss");
+}
+
+static int confirm_if_grave(struct cli *cli, const char *path, const char *operation, const char *verb)
+{
+    const json_t *loss = prompt_confirms(cli) ? find_loss(cli, path, operation) : NULL;
+    if (!json_flag(loss, "grave", false))
+        return EXIT_OK;
+    return prompt_confirm(cli, "This %s %s. %s", verb, path, printable_line(cli, json_str(loss, "description", "")));
+}
+
 static int send_data(struct cli *cli, const char *method)
 {
     const char *path = cli_trim_path(cli, cli->argv[0]);
@@ -61,6 +88,10 @@ static int send_data(struct cli *cli, const char *method)
     if (!json_object_size(data) && !option_flag(cli, "force")) {
         json_decref(data);
         return cli_mistake("Must supply data or use -force");
+    }
+    if (strcmp(method, "PUT") == 0 && confirm_if_grave(cli, path, "post", "writes to") != EXIT_OK) {
+        json_decref(data);
+        return EXIT_LOCAL;
     }
     if (api_send(cli, method, path, data, &secret))
         return cli_fail(cli, "Error writing data to %s", path);
@@ -87,6 +118,10 @@ static int logical_delete(struct cli *cli)
     json_t *query, *reply;
     if (!data_args_take(cli, 1, &query))
         return EXIT_LOCAL;
+    if (confirm_if_grave(cli, path, "delete", "deletes") != EXIT_OK) {
+        json_decref(query);
+        return EXIT_LOCAL;
+    }
     if (api_call(cli, "DELETE", path, query, NULL, &reply))
         return cli_fail(cli, "Error deleting %s", path);
     return output_secret_or(cli, reply, cli_printf(cli, "Success! Data deleted (if it existed) at: %s", path));
@@ -156,11 +191,10 @@ static int logical_path_help(struct cli *cli)
     return output_value(cli, json_map_at(reply, "openapi") != NULL ? json_map_at(reply, "openapi") : reply);
 }
 
-static const struct option_def write_options[] = {
-    {"force", OPTION_FLAG, "Send the request without data, as some paths require.", "f", NULL},
-    DATA_INPUT_FORMAT_OPTION,
-    {0},
-};
+#define FORCE_OPTION {"force", OPTION_FLAG, "Send the request without data, as some paths require.", "f", NULL}
+
+static const struct option_def write_options[] = {FORCE_OPTION, DATA_INPUT_FORMAT_OPTION, PROMPT_YES_OPTION, {0}};
+static const struct option_def patch_options[] = {FORCE_OPTION, DATA_INPUT_FORMAT_OPTION, {0}};
 
 static const struct option_def list_options[] = {
     {"after", OPTION_TEXT, "Start after this name, on paths that support paging.", NULL, NULL},
@@ -186,11 +220,12 @@ const struct command logical_commands[] = {
      "Sends a JSON merge patch: the given fields change, the others stay as they are. Data is given as for "
      "\"write\".\n\n"
      "$ coffer patch pki/roles/web max_ttl=72h\n",
-     write_options, 1, ARGS_ANY, COMMAND_FIELD},
+     patch_options, 1, ARGS_ANY, COMMAND_FIELD},
     {"delete", logical_delete, "Delete secrets and settings", "PATH [DATA K=V...]",
-     "Deletes the data at a path. It is not an error if there is none.\n\n"
+     "Deletes the data at a path. It is not an error if there is none. On a terminal, it asks first if much would be "
+     "lost for good, such as a mount or a CA; so does \"write\".\n\n"
      "$ coffer delete aws/roles/my-ec2-role\n",
-     NULL, 1, ARGS_ANY, COMMAND_FIELD},
+     prompt_yes_option, 1, ARGS_ANY, COMMAND_FIELD},
     {"list", logical_list, "List the names below a path", "PATH",
      "Lists the names below a path. Names that end in a slash are directories.\n\n"
      "$ coffer list aws/roles\n",

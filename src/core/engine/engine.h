@@ -204,7 +204,8 @@ struct route {
     enum route_namespace namespace;
     /*
      * What the operation replaces or destroys, in sentences that the web UI shows when it asks for confirmation. It
-     * asks before every OP_DELETE anyway. is_grave: much is lost for good, so the user must also type the path.
+     * asks before every OP_DELETE anyway. is_grave: much is lost for good, so the user must also type the path,
+     * and `coffer write` and `coffer delete` ask too.
      */
     const char *loss;
     bool is_grave;

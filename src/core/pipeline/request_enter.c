@@ -215,7 +215,7 @@ enum step_result step_read(struct request *req)
 /* The client sent it without being asked to, and can do without the answer. */
 static bool is_optional(struct request *req)
 {
-    if (!has_flag(req, ROUTE_OPTIONAL) || req->header_values == NULL)
+    if (!(has_flag(req, ROUTE_OPTIONAL) || req->operation == OP_HELP) || req->header_values == NULL)
         return false;
     json_t *values = req->header_values(req, "x-coffer-optional");
     bool is_set = json_list_has(values, "true");

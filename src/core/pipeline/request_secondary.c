@@ -28,6 +28,8 @@ static bool is_served(struct request *req)
     json_t *captures;
     if (mount == NULL || mount->engine == NULL || mount->plugin != NULL || strlen(req->path) < strlen(mount->path))
         return false;
+    if (req->operation == OP_HELP)
+        return route_has_path(request_routes(req), req->path + strlen(mount->path), ROUTE_SECONDARY);
     if (router_match(request_routes(req), req->path + strlen(mount->path), req->operation, &route, &captures) != OK)
         return false;
     json_decref(captures);

@@ -7,6 +7,7 @@ import pytest
 from lib.process import wait_for
 from lib.production import token_with_policy
 from lib.sites import DR, Site, operation_token
+from lib.terminal import Terminal
 
 pytestmark = pytest.mark.coffer_only
 
@@ -58,6 +59,14 @@ def test_key_holders_can_promote_although_the_audit_device_is_lost(nodes) -> Non
     node.audit_file.mkdir()
     west.cluster.revive(node)
     node.client(operation_token(west.leader())).write(f"{DR}/secondary/promote", force=True).ok(200)
+
+
+def test_write_asks_before_it_promotes_a_secondary(sites) -> None:
+    leader = sites[1].leader()
+    with Terminal(leader, "write", "-f", f"{DR}/secondary/promote", token=operation_token(leader)) as terminal:
+        terminal.wait_for(r"has not received are missing(.|\n)*\[y/N\]")
+        terminal.type("n\n")
+        assert terminal.finish()[0] == 1
 
 
 def test_the_token_allows_only_what_a_secondary_serves_and_is_audited(sites) -> None:

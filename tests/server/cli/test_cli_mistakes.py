@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """A mistake on the command line neither destroys data nor looks like a success."""
+import re
 import subprocess
 from collections.abc import Callable
 
@@ -53,6 +54,8 @@ def test_a_piped_value_keeps_its_newline(server: Node, cli: Callable, unique: st
     ("namespace delete NAME", "sys/namespaces/NAME", {}),
     ("kv metadata delete v2/NAME", "v2/data/NAME", {"data": {"a": "1"}}),
     ("kv destroy -versions=1 v2/NAME", "v2/data/NAME", {"data": {"a": "1"}}),
+    ("delete sys/mounts/NAME", "sys/mounts/NAME", {"type": "kv"}),
+    ("delete v2/metadata/NAME", "v2/data/NAME", {"data": {"a": "1"}}),
 ])
 def test_a_terminal_asks_before_data_is_destroyed(server: Node, unique: str, command: str, made: str, body: dict) -> None:
     words, made = command.replace("NAME", unique).split(), made.replace("NAME", unique)
@@ -63,6 +66,35 @@ def test_a_terminal_asks_before_data_is_destroyed(server: Node, unique: str, com
     server.root.read(made).ok(200)
     code, shown = answer(server, words, (r"\[y/N\]", "y\n"))
     assert code == 0 and "Success!" in shown
+
+
+def test_write_and_delete_ask_before_every_grave_operation_in_the_words_of_its_route(server: Node, unique: str) -> None:
+    for engine in "pki", "ssh", "transit":
+        server.root.write(f"sys/mounts/{unique}-{engine}", type=engine).ok()
+    paths = server.root.read("sys/internal/specs/openapi").ok(200).json["paths"]
+    grave = [(command, re.sub(r"\{\w+\}", "a", path), item[method]["x-coffer-loss"]["description"]) for path, item in paths.items()
+             for method, command in (("post", ["write", "-f"]), ("delete", ["delete"])) if (item.get(method, {}).get("x-coffer-loss") or {}).get("grave")]
+    assert len(grave) > 20
+    for command, path, loss in grave:
+        code, shown = answer(server, [*command, path], (r"\[y/N\]|Error|Success", "n\n"))
+        assert code == 1 and loss in shown and "Nothing was changed" in shown, path
+
+
+@pytest.mark.usefixtures("cli")
+@pytest.mark.parametrize("command", ["delete v2/data/NAME", "write v1/NAME a=b", "write sys/mounts/v1/tune description=NAME", "delete -yes v2/metadata/NAME"])
+def test_write_and_delete_do_not_ask_before_other_operations_or_with_yes(server: Node, unique: str, command: str) -> None:
+    code, shown = answer(server, command.replace("NAME", unique).split())
+    assert code == 0 and "[y/N]" not in shown
+
+
+def test_the_question_costs_a_script_no_request_and_a_token_no_use(node: Node) -> None:
+    node.ready().enable_audit()
+    node.root.write("sys/mounts/v2", type="kv-v2").ok()
+    assert node.cli("delete", "v2/metadata/a", token=node.keys.root_token).returncode == 0
+    assert {entry["request"]["operation"] for entry in node.audit_entries() if entry["request"]["path"] == "v2/metadata/a"} == {"delete"}
+    once = node.root.write("auth/token/create", num_uses=1).ok(200).auth["client_token"]
+    with Terminal(node, "delete", "v2/data/a", token=once) as terminal:
+        assert terminal.finish()[0] == 0
 
 
 def test_a_restore_is_asked_about_before_its_file_is_sent(server: Node) -> None:
