@@ -25,6 +25,7 @@ struct search {
     const char *serial;        /* the value in the stored form of a serial number; or NULL */
     const struct token *token; /* the token that the value names; or NULL */
     struct acl *acl;
+    json_t *revocations;           /* of the matches that are not listed because they are revoked */
     const char *dir, *stored_name; /* the last store that was searched, and the value's name there, or "" */
 };
 
@@ -79,7 +80,9 @@ static int add_if_named(struct request *req, const struct credential *credential
     bool is_named = strcmp(credential->name, search->stored_name) == 0 ||
                     credential_has_name(req, credential, search->value) ||
                     (search->serial != NULL && credential_has_name(req, credential, search->serial));
-    return rc == OK && is_named ? credential_append(req, credential, found, &item) : rc;
+    if (rc != OK || !is_named || (rc = credential_append(req, credential, found, &item)) != OK)
+        return rc;
+    return item == NULL ? credential_append_if_revoked(req, credential, search->revocations) : OK;
 }
 
 /* ---- Tokens, which are looked up directly ---- */
@@ -130,7 +133,11 @@ int sys_leases_find(struct request *req)
     int rc = policy_acl(req, req->token, NULL, &search.acl);
     if (rc != OK)
         return rc;
+    search.revocations = json_array();
     rc = search_all(req, &search);
+    if (rc == OK)
+        json_object_set(reply_tree(req), "revocations", search.revocations);
+    json_decref(search.revocations);
     acl_unref(search.acl);
     return rc;
 }

@@ -28,6 +28,7 @@ static void add_page(json_t *all, json_t *page)
     json_array_extend(json_list_at(all, "credentials"), json_list_at(page, "credentials"));
     json_array_extend(json_list_at(all, "sealed_namespaces"), json_list_at(page, "sealed_namespaces"));
     json_array_extend(json_list_at(all, "damaged"), json_list_at(page, "damaged"));
+    json_array_extend(json_list_at(all, "revocations"), json_list_at(page, "revocations"));
     json_array_extend(json_list_at(all, "secret_ids"), json_list_at(page, "secret_ids"));
     json_array_extend(json_list_at(all, "secret_id_logins"), json_list_at(page, "secret_id_logins"));
     json_object_update_missing(json_map_at(page, "related"), json_map_at(page, "suggested"));

@@ -222,7 +222,8 @@ const struct command lease_commands[] = {
     {"lease find", lease_find, "Find a credential and its holder", "VALUE",
      "Shows who holds a credential, and the commands that revoke it. VALUE is an access key ID, the name of an IAM or "
      "database user, a certificate's serial number, a lease ID, a service token, a secret ID, or the accessor of "
-     "either. With -, it is read from standard input. The exit status is 2 if nothing matches.\n\n"
+     "either. With -, it is read from standard input. The exit status is 2 if nothing matches, or only a revoked "
+     "certificate.\n\n"
      "$ coffer lease find AKIAIOSFODNN7EXAMPLE\n"
      "$ coffer lease find -field=entity_id v-oidc-readonly-8QVRxrD2\n",
      NULL, 1, 1, COMMAND_FIELD},

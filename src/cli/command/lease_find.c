@@ -112,6 +112,19 @@ static const char *read_value(struct cli *cli)
     return value != NULL && json_string_length(cli_keep(cli, value)) > 0 ? json_string_value(value) : NULL;
 }
 
+/* On standard error, so that a script gets only the credentials that work. */
+static void report_revocations(struct cli *cli, const json_t *revocations)
+{
+    const json_t *revocation;
+    size_t i;
+    json_array_foreach(revocations, i, revocation) {
+        const char *text = cli_printf(cli, "The %s %s of %s%s was revoked at %s.", json_str(revocation, "type", ""),
+                                      json_str(revocation, "id", ""), json_str(revocation, "namespace", ""),
+                                      json_str(revocation, "mount", ""), json_str(revocation, "revoke_time", ""));
+        fprintf(stderr, "%s\n", credential_printable(cli, text));
+    }
+}
+
 int lease_find(struct cli *cli)
 {
     const char *value = read_value(cli), *field = output_wanted_field(cli);
@@ -122,11 +135,15 @@ int lease_find(struct cli *cli)
     if (credentials_fetch(cli, "sys/leases/find", value, &all) != OK)
         return cli_fail(cli, "Error searching for the credential");
     const json_t *found = json_list_at(cli_keep(cli, all), "credentials");
+    const json_t *revocations = json_list_at(all, "revocations");
     credentials_warn_of_unread(cli, all);
+    report_revocations(cli, revocations);
     if (json_array_size(found) > 0)
         return field != NULL ? print_field(cli, found, field) : print_found(cli, found);
     if (field == NULL)
         print_found(cli, found);
+    if (json_array_size(revocations) > 0)
+        return EXIT_REMOTE;
     return cli_refuse(
         "No credential matches in the namespaces that you may search. Revoked and expired ones are not listed.\n"
         "Static roles, batch tokens and some AWS sessions cannot be found this way, even if they work. To see who\n"

@@ -27,6 +27,8 @@ struct credential_store {
     /* Returns ERR_NOTFOUND, without a message, if the credential is no longer valid. */
     int (*describe)(struct request *req, const char *name, const json_t *record, struct stored_credential *ret);
     int (*revoke)(struct request *req, const char *name, const json_t *record);
+    /* Optional, if revoked credentials keep their record: when it was revoked, or ERR_NOTFOUND without a message. */
+    int (*find_revocation)(struct request *req, const char *name, int64_t *ret_time_ns);
     /*
      * Optional, and may block: makes all earlier revoke() calls take effect, such as by signing the CRL. It is called
      * once after many of them, in a request of its own, and again until it succeeds.

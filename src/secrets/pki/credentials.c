@@ -43,6 +43,15 @@ static int revoke_stored(struct request *req, const char *serial, const json_t *
     return certificate_revoke(req, serial, true);
 }
 
+static int find_revocation_time(struct request *req, const char *serial, int64_t *ret_time_ns)
+{
+    struct revocation revocation;
+    int rc = revocation_load(req, serial, &revocation);
+    if (rc == OK)
+        *ret_time_ns = revocation.time_ns;
+    return rc;
+}
+
 /* Compares keys, not whole certificates: a holder can alter an ECDSA signature so that it still verifies. */
 static bool has_same_key(const json_t *record, const X509 *certificate)
 {
@@ -74,6 +83,7 @@ const struct credential_store pki_credential_store = {
     .id_field = "serial_number",
     .describe = describe_stored,
     .revoke = revoke_stored,
+    .find_revocation = find_revocation_time,
     .publish = crl_publish_all,
     .find_certificate = find_certificate,
     .has_revoked = pki_has_revoked,

@@ -404,6 +404,18 @@ def test_each_kind_is_found_with_a_command_that_revokes_it(team: Tenant) -> None
         assert team.cli("lease", "find", value).returncode == 2
 
 
+@pytest.mark.parametrize(("is_leased", "path"), [(False, "pki/revoke"), (True, "pki/revoke"), (True, "sys/leases/revoke")])
+def test_a_revoked_certificate_is_reported_as_revoked(team: Tenant, is_leased: bool, path: str) -> None:
+    team.enable_pki()
+    team.root.patch("pki/roles/web", generate_lease=is_leased).ok()
+    issued = team.root.write("pki/issue/web", common_name="a").ok(200)
+    serial = issued.data["serial_number"]
+    assert "was revoked" not in team.cli("lease", "find", serial).stderr
+    team.root.write(path, **({"serial_number": serial} if path == "pki/revoke" else {"lease_id": issued.lease_id, "sync": True})).ok()
+    done = team.cli("lease", "find", serial)
+    assert f"The certificate {serial} of {team.root.namespace.strip('/')}/pki/ was revoked at 2" in done.stderr and "No credential" not in done.stderr
+
+
 def test_a_tenant_learns_nothing_of_its_parent_or_its_siblings(server: Node, team: Tenant) -> None:
     ours, theirs = Tenant(server, team.root, "ours"), Tenant(server, team.root, "theirs")
     boss, ann, bob = team.log_in("boss"), ours.log_in("ann"), theirs.log_in("bob")

@@ -416,6 +416,23 @@ int credential_append(struct request *req, const struct credential *credential, 
     return rc == ERR_NOTFOUND ? OK : rc;
 }
 
+int credential_append_if_revoked(struct request *req, const struct credential *credential, json_t *list)
+{
+    const struct credential_store *store = credential->store;
+    const struct mount *own = req->mount;
+    int64_t time_ns;
+    if (store == NULL || store->find_revocation == NULL)
+        return OK;
+    req->mount = credential->mount;
+    int rc = store->find_revocation(req, credential->name, &time_ns);
+    req->mount = own;
+    if (rc == OK)
+        json_array_append_new(list, json_pack("{s:s, s:s, s:s, s:s, s:o}", "type", store->type, "id", credential->id,
+                                              "namespace", req->namespace->path, "mount", credential->mount->path,
+                                              "revoke_time", text_time(time_ns)));
+    return rc == ERR_NOTFOUND ? OK : rc;
+}
+
 int credential_revoke(struct request *req, const struct credential *credential)
 {
     int rc = kinds[credential->kind].revoke(req, credential);

@@ -68,6 +68,8 @@ int credential_find_secret(struct request *req, const struct mount *mount, const
 /* Appends the credential to a response's list. ret_item is borrowed, and NULL if the credential has ended. */
 int credential_append(struct request *req, const struct credential *credential, json_t *list,
                       json_t **ret_item) MUST_CHECK;
+/* For one that has ended: appends {"type", "id", "namespace", "mount", "revoke_time"} if its store knows of that. */
+int credential_append_if_revoked(struct request *req, const struct credential *credential, json_t *list) MUST_CHECK;
 /* Before a mount is disabled: warns the client of the credentials that go on working. */
 int credential_warn_of_unmount(struct request *req, const struct mount *mount) MUST_CHECK;
 /* Revokes the credential in the request's transaction. A lease is handed to the expiry worker. */
