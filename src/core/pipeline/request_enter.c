@@ -150,13 +150,23 @@ enum step_result step_begin(struct request *req)
     return rc == OK ? NEXT : failed(req, rc);
 }
 
+/* Specific rows stand before wide ones: "namespaces/a/seal" fits that for reading any namespace too. */
+static bool is_more_specific(const struct route *route, const struct route *other)
+{
+    return route < other && route->operation != OP_LIST && strcmp(route->path, other->path) != 0;
+}
+
 /* Help is about a path, whatever can be done there. */
 static void match_help(struct request *req)
 {
     static const enum operation any[] = {OP_HELP, OP_READ, OP_UPDATE, OP_LIST, OP_DELETE};
-    req->pipeline->route_rc = ERR_NOTFOUND;
-    for (size_t i = 0; i < sizeof any / sizeof any[0] && req->pipeline->route_rc != OK; i++)
-        req->pipeline->route_rc = router_route(req, any[i]);
+    const struct route *best = NULL;
+    for (size_t i = 0; i < sizeof any / sizeof any[0]; i++) {
+        const struct route *route = router_find(request_routes(req), req->mount_relative, any[i]);
+        if (route != NULL && (best == NULL || is_more_specific(route, best)))
+            best = route;
+    }
+    req->pipeline->route_rc = router_route(req, best != NULL ? best->operation : OP_HELP);
 }
 
 /* Only looks: what it found wrong is said after the caller has proved that it may know (authorize). */
