@@ -6,7 +6,7 @@ import {h, link} from "./base/dom.js";
 import {hasDrafts} from "./base/drafts.js";
 import {icon, logo} from "./base/icons.js";
 import {inboxItem} from "./base/inbox.js";
-import {unsavedOnce} from "./base/once.js";
+import {isUnsavedElsewhere, unsavedOnce} from "./base/once.js";
 import {button, copier, countdown, counted, rather, sure} from "./base/parts.js";
 import {ifAllowed} from "./base/rights.js";
 import {homeOf, namespace, NOT_REVOKED, restart, revokeToken, session, wrappingTokens} from "./base/session.js";
@@ -129,15 +129,17 @@ async function leaveAndRevoke() {
   restart();
 }
 
-async function confirmLossOfUnsaved() {
-  if (unsavedOnce().length > 0) await sure("Log out, and lose what was shown only once?", {about: `You have not said that you saved ${unsavedOnce().join(", or ")}.`, verb: "Log out"});
-}
-
-async function logOut() {
-  await confirmLossOfUnsaved();
+/** Asks about each thing that would end with the session. */
+async function confirmLosses() {
+  const unsaved = [...unsavedOnce(), ...await isUnsavedElsewhere() ? ["what another tab shows"] : []];
+  if (unsaved.length > 0) await sure("Log out, and lose what was shown only once?", {about: `You have not said that you saved ${unsaved.join(", or ")}.`, verb: "Log out"});
   if (hasDrafts()) await sure("Log out, and discard your unsaved changes?", {verb: "Log out"});
   if (wrappingTokens.count() > 0)
     await sure(`Log out, and give up ${counted(wrappingTokens.count(), "request")} for approval?`, {about: "Only this session can collect the answer, unless you have copied the wrapping token.", verb: "Log out"});
+}
+
+async function logOut() {
+  await confirmLosses();
   await (await isToBeRevoked() ? leaveAndRevoke() : leave());
 }
 
@@ -146,7 +148,7 @@ function copiedToken() {
   return session.token;
 }
 
-const revocation = () => button("Revoke token", () => confirmLossOfUnsaved().then(() => write("auth/token/revoke-self")).then(leave), {kind: "danger", image: "warning", needs: "update auth/token/revoke-self",
+const revocation = () => button("Revoke token", () => confirmLosses().then(() => write("auth/token/revoke-self")).then(leave), {kind: "danger", image: "warning", needs: "update auth/token/revoke-self",
   asks: [`Revoke the token of ${myName()}?`, {verb: "Revoke", typed: me.policies.includes("root") ? "root" : undefined,
     about: "It stops working everywhere, and so do all tokens and credentials that were created with it, except those of roles with outlives_token. This cannot be undone."}]});
 

@@ -96,16 +96,20 @@ class Browser:
                 return element is not None
             except (StaleElementReferenceException, ElementClickInterceptedException):
                 return False  # replaced or moved meanwhile
-        wait_for(what, attempt, timeout=HANG_S)
+        self._wait(what, attempt)
+
+    def _wait(self, what, check):
+        """A timeout says what the page shows instead."""
+        try:
+            wait_for(what, check, timeout=HANG_S)
+        except WaitTimeout as error:
+            raise WaitTimeout(f"{error}, but:\n{self.text()[-1500:]}") from None
 
     def text(self):
         return self._poll(f"return {TEXT}") or ""
 
     def sees(self, text):
-        try:
-            wait_for(f"the page says {text!r}", lambda: self._poll(f"return {TEXT}?.includes(arguments[0])", text), timeout=HANG_S)
-        except WaitTimeout as error:
-            raise WaitTimeout(f"{error}, but:\n{self.text()[-1500:]}") from None
+        self._wait(f"the page says {text!r}", lambda: self._poll(f"return {TEXT}?.includes(arguments[0])", text))
 
     def waits(self):
         """Until no page is loading and no button is at work."""

@@ -129,6 +129,18 @@ export async function ask(method, path, options = {}) {
   const warnings = isQuiet || answer?.auth?.mfa_requirement ? [] : answer?.warnings ?? []; // the login page asks for the code itself
   for (const warning of warnings) announce("warn", warning);
   if (response.headers.has("X-Coffer-Warning")) announce("warn", response.headers.get("X-Coffer-Warning"));
+  const isFirstPage = response.headers.has("X-Coffer-Page-Limit") && !["after", "limit", "cursor"].some(name => name in query);
+  return isFirstPage ? withLaterPages(answer, after => ask(method, path, {...options, query: {...query, after}})) : answer;
+}
+
+/** Completes a list that a policy's pagination_limit has cut. Pages would take its missing names for free, or for moved. */
+async function withLaterPages(answer, pageAfter) {
+  const {data} = answer;
+  for (let page = data; page?.keys?.length > 0;) {
+    page = (await orNone(null, pageAfter(page.keys.at(-1))))?.data;
+    data.keys.push(...page?.keys ?? []);
+    if (page?.key_info) data.key_info = Object.assign(data.key_info ?? {}, page.key_info);
+  }
   return answer;
 }
 

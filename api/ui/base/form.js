@@ -105,7 +105,7 @@ export function form({fields, submit, verb = "Save", name = verb, cancel, action
     const send = async () => submit(valuesOf(inputs.shown()), {changes: valuesOf(inputs.changed()), inputs: inputs.all, retry: () => main.click(), discard});
     const outcome = await send().catch(error => inputs.place(error));
     const isOutdated = edits !== sent && Boolean(outcome);
-    if (!isOutdated) discard();
+    if (edits === sent) discard();
     if (typeof outcome === "string") return isOutdated ? OUTDATED : outcome;
     replaceResult(result, outcome);
     if (isOutdated) replaceResult(result);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Namespaces: parts of the server with engines, logins, people and policies of their own.
-import {described, orElse, read, Refused, remove, write} from "../base/api.js";
+import {described, read, Refused, remove, write} from "../base/api.js";
 import {again, h} from "../base/dom.js";
 import {createForm} from "../base/form.js";
 import {check, text} from "../base/inputs.js";
@@ -23,9 +23,10 @@ const deletionQuestion = (name, path, isSealed) => [`Delete the namespace ${path
   about: isSealed ? "Its data is wiped, but its leases cannot be revoked. Remove what they created, such as database users, by hand."
     : "Everything in it is deleted: secrets, logins, people and policies. Its credentials are revoked."}];
 
-async function drop(at, path, isSealed) {
-  await remove(isSealed ? `${at}/delete-sealed` : at);
-  const isThere = () => orElse(null, read(at));
+/** The deletion goes on in the background. The list shows its end, also to those who may not read the namespace. */
+async function drop(name, path, isSealed) {
+  await remove(`sys/namespaces/${name}${isSealed ? "/delete-sealed" : ""}`);
+  const isThere = async () => `${name}/` in await described("sys/namespaces");
   for (let n = 0; n < LOOKS && await isThere(); n++) await new Promise(done => setTimeout(done, LOOK_MS));
   announce("", `The namespace ${path}/ ${await isThere() ? "is being" : "was"} deleted.`);
   anew();
@@ -57,7 +58,7 @@ function row(here, key, {tainted: isGoing, locked, sealed}) {
       sealed && does("Unseal", () => unseal(at, path), {needs: `update ${at}/unseal`}),
       sealed === false && does("Seal", () => write(`${at}/seal`).then(anew), {needs: `update ${at}/seal`,
         asks: [`Seal the namespace ${path}/?`, {about: "It serves no requests until its unseal keys are entered again.", verb: "Seal"}]}),
-      does("Delete", () => drop(at, path, sealed), {kind: "quiet danger", needs: `delete ${at}${sealed ? "/delete-sealed" : ""}`, asks: deletionQuestion(name, path, sealed)}))];
+      does("Delete", () => drop(name, path, sealed), {kind: "quiet danger", needs: `delete ${at}${sealed ? "/delete-sealed" : ""}`, asks: deletionQuestion(name, path, sealed)}))];
 }
 
 /** Replaces the whole page with the keys. */

@@ -68,6 +68,7 @@ static void request_forget(struct request *req)
     pipeline->wrapping = NULL;
     pipeline->rewraps = NULL;
     pipeline->denial_header = NULL;
+    pipeline->page_limit_header = NULL;
     hold_forget(req);
     if (pipeline->is_handled)
         req->n_headers = pipeline->n_early_headers;

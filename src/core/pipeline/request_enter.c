@@ -397,6 +397,8 @@ static void set_page_size(struct request *req, int64_t page_limit)
     json_t *number = given != NULL ? field_interpret(FIELD_INT, given) : NULL;
     if (strcmp(json_str(req->data, "limit", ""), "max") == 0 || (page_limit > 0 && json_integer_value(number) == 0))
         json_object_set_new(req->data, "limit", json_integer(page_limit));
+    if (page_limit > 0 && field_find(req->route->fields, "after") != NULL)
+        req->pipeline->page_limit_header = arena_printf(&req->arena, "%lld", (long long)page_limit);
     json_decref(number);
 }
 

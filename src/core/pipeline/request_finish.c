@@ -221,6 +221,8 @@ enum step_result step_respond(struct request *req)
         fail(req, req->rc, "%s", err_default_text(req->rc));
     if (req->rc == ERR_DENIED && req->pipeline->denial_header != NULL)
         reply_header(req, "X-Coffer-Denial", req->pipeline->denial_header);
+    if (req->rc == OK && req->pipeline->page_limit_header != NULL)
+        reply_header(req, "X-Coffer-Page-Limit", req->pipeline->page_limit_header);
     explain_failed_commit(req);
     say_what_is_known(req);
     txn_free(req->txn);

@@ -55,6 +55,7 @@ struct pipeline {
     struct token *wrapping;                                 /* of ROUTE_WRAPPING: the token that the request is about */
     const struct wrapped *rewraps;                          /* the answer was wrapped before; see wrapping.h */
     const char *denial_header;                              /* see request_deny_by_acl() */
+    const char *page_limit_header;                          /* tells the client that a policy may have cut its list */
     json_t *factors; /* of the control groups that the request is under; or NULL */
     /* req->resume from before it entered long_pool */
     void (*resume_at_front)(struct request *req);

@@ -99,6 +99,31 @@ def test_a_private_key_outlasts_other_requests_and_pages_until_it_is_saved(site:
     assert "PRIVATE KEY" not in content(inside)
 
 
+def test_a_logout_asks_while_another_tab_has_an_unsaved_key_and_not_once_it_is_saved(site: Node, inside: Browser) -> None:
+    site.root.write("sys/mounts/elsewhere", type="pki").ok()
+    visit(inside, "#/paths/elsewhere/?at=/keys/generate/exported")
+    inside.fill(key_type="ec")
+    inside.press("Generate")
+    inside.sees("I have saved it")
+    first = inside.driver.current_window_handle
+    inside.driver.switch_to.new_window("tab")
+    second = inside.driver.current_window_handle
+    try:
+        inside.open(f"{site.address}/ui/")
+        inside.press("Log out")
+        inside.confirm("Cancel", "what another tab shows")
+        inside.driver.switch_to.window(first)
+        assert "PRIVATE KEY" in content(inside)
+        inside.press("I have saved it")
+        inside.driver.switch_to.window(second)
+        inside.press("Log out")
+        inside.sees("Log in to Coffer")
+    finally:
+        inside.driver.switch_to.window(second)
+        inside.driver.close()
+        inside.driver.switch_to.window(first)
+
+
 def test_credentials_stay_when_more_are_fetched_or_arrive_after_their_page_is_left(site: Node, inside: Browser, site_database: PostgreSQL) -> None:
     connect(site, site_database, "twice")
     visit(inside, "#/database/twice/")
@@ -213,6 +238,23 @@ def test_a_result_goes_when_its_input_changes(site: Node, inside: Browser) -> No
     inside.press("Verify")
     inside.sees("The request was sent before your latest change")
     assert "The signature is valid." not in inside.text()
+
+
+def test_what_is_typed_during_a_slow_save_stays_a_draft_and_revoking_the_token_asks_about_it(site: Node, browser: Browser, unique: str) -> None:
+    log_in(site, browser, admin_token(site), "#/kv/secret/?new=1")
+    browser.fill(path=unique)
+    browser.fill_labelled("Key", "pin")
+    browser.fill_labelled("Value", "1")
+    browser.driver.execute_script("""const real = fetch, value = document.activeElement;
+        fetch = (...given) => (given[1]?.method === "POST" && given[0].includes("/data/")
+          && (fetch = real, value.value += "2", value.dispatchEvent(new Event("input", {bubbles: true}))), real(...given));""")
+    browser.press("Save")
+    browser.sees("Version 1")
+    browser.sees("Your unsaved changes are kept in this tab")
+    assert site.root.read(f"secret/data/{unique}").ok(200).data["data"] == {"pin": "1"}
+    browser.press("Revoke token")
+    browser.confirm("Revoke", "Revoke the token of")
+    browser.confirm("Cancel", "discard your unsaved changes")
 
 
 def test_a_mount_that_is_half_disabled_offers_only_to_finish_that(site: Node, inside: Browser, site_database: PostgreSQL) -> None:

@@ -43,3 +43,19 @@ def test_a_folder_is_moved_but_for_a_name_that_exists_and_moving_again_finishes_
     tab.sees("Moved 1 of 1 secret")
     assert site.root.read("secret/metadata/to", scan="true").ok(200).data["keys"] == ["a", "taken", "deep/b"]
     assert site.root.list("secret/metadata/from").status == 404
+
+
+@pytest.mark.parametrize("rights", ["list", "list scan"])
+def test_a_folder_is_listed_and_moved_whole_under_a_pagination_limit(site: Node, tab: Browser, unique: str, rights: str) -> None:
+    names = ["a", "b", "c/d", "c/e", "c/f", "last"]
+    for name in names:
+        site.root.write(f"secret/data/{unique}/{name}", data={"at": name}).ok()
+    policy = rules({"secret/data/*": "create read", "secret/metadata/*": f"read delete {rights}"}).removesuffix("}") + "\n pagination_limit = 2 }"
+    log_in(site, tab, token_with(site, unique, policy), f"#/kv/secret/{unique}/")
+    tab.sees("last")
+    tab.press("Move")
+    tab.fill(to=f"secret/{unique}-new")
+    tab.press("Move")
+    tab.confirm("Move", "6 secrets from")
+    tab.sees("Moved 6 of 6 secrets")
+    assert sorted(site.root.read(f"secret/metadata/{unique}-new", scan="true").ok(200).data["keys"]) == names

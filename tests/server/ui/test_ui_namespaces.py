@@ -6,8 +6,9 @@ import pytest
 
 from lib.browser import Browser
 from lib.client import Client
+from lib.databases import PASSWORD, PostgreSQL
 from lib.node import Node
-from lib.pages import visit
+from lib.pages import log_in, rules, token_with, visit
 from lib.process import wait_for
 
 pytestmark = pytest.mark.coffer_only
@@ -142,3 +143,19 @@ def test_a_namespace_with_keys_of_its_own_is_unsealed_by_those_who_have_them(sit
     inside.type("vault-team")
     inside.press("Delete")
     wait_for("it is gone", lambda: site.root.read("sys/namespaces/vault-team").status == 404)
+
+
+def test_a_namespace_whose_deletion_is_stuck_is_not_reported_as_gone_to_who_may_not_read_it(
+        site: Node, tab: Browser, site_database: PostgreSQL, unique: str) -> None:
+    site.root.write(f"sys/namespaces/{unique}").ok()
+    team = site.root.within(unique)
+    team.write("sys/mounts/db", type="database").ok()
+    team.write("db/config/shop", plugin_name=PostgreSQL.plugin, connection_url=site_database.url, username="admin", password=PASSWORD, allowed_roles="*").ok()
+    team.write("db/roles/reader", db_name="shop", creation_statements=PostgreSQL.creation, revocation_statements="SELECT * FROM no_such_table").ok()
+    team.read("db/creds/reader").ok(200)
+    log_in(site, tab, token_with(site, unique, rules({"sys/namespaces/*": "list delete"})), "#/namespaces/")
+    tab.press(f"Delete {unique}/")
+    tab.type_in_dialog(unique)
+    tab.press("Delete")
+    tab.sees(f"The namespace {unique}/ is being deleted")
+    assert site.root.read(f"sys/namespaces/{unique}").ok(200).data["tainted"]

@@ -99,6 +99,18 @@ def test_deleting_an_application_revokes_what_it_holds_and_its_name_can_be_used_
     wait_for("its lease is gone", lambda: site.root.write("sys/leases/lookup", lease_id=lease).status == 400)
 
 
+def test_a_deletion_that_succeeds_at_the_second_attempt_lifts_the_lock_of_the_first(site: Node, browser: Browser, unique: str) -> None:
+    application(site, unique)
+    log_in(site, browser, site.root.token, f"#/people/application/apps/{unique}")
+    browser.driver.execute_script("""const real = fetch;
+        fetch = (...given) => (given[1]?.method === "DELETE" ? (fetch = real, Promise.reject(new TypeError())) : real(...given));""")
+    for result in ("The server is not responding", "was deleted"):
+        browser.press("Delete")
+        browser.confirm("Delete", "Its tokens are revoked")
+        browser.sees(result)
+    assert works(application(site, unique))
+
+
 def test_deleting_an_application_spares_the_other_logins_of_its_entity(site: Node, browser: Browser, unique: str) -> None:
     laptop = application(site, unique)
     site.root.write("identity/entity-alias", name=unique, canonical_id=laptop.read("auth/token/lookup-self").data["entity_id"],

@@ -8,13 +8,15 @@ import {form} from "../../base/form.js";
 import {text} from "../../base/inputs.js";
 import {isSame} from "../../base/json.js";
 import {longTable} from "../../base/list.js";
+import {usableMount} from "../../base/mount.js";
 import {badge, counted, head, notice, panel} from "../../base/parts.js";
 import {trail} from "./folder.js";
-import {storeOf} from "./store.js";
+import {storeAt} from "./store.js";
 
 /** Returns {store, folder, name, paths, isWhole}. The paths are relative to the folder. */
 async function sideOf(name) {
-  const store = await storeOf(name), folder = name.slice(store.mount.length), told = {hidden: 0};
+  const mount = await usableMount(name), store = storeAt(mount.path, mount);
+  const folder = name.slice(store.mount.length), told = {hidden: 0};
   const paths = new Set((await secretsBelow(store, folder, told)).map(path => path.slice(folder.length)));
   if (paths.size === 0) throw new Error(`There are no secrets in ${name}${told.hidden > 0 ? " that you may list" : ""}.`);
   return {store, folder, name, paths, isWhole: told.hidden === 0};

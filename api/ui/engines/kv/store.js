@@ -4,7 +4,6 @@ import {ask, each, names, orElse, read, remove, Refused, write} from "../../base
 import {now} from "../../base/clock.js";
 import {mergePatch} from "../../base/json.js";
 import {folderListing} from "../../base/list.js";
-import {usableMount} from "../../base/mount.js";
 
 /** Resolves to {answer}, where `answer` is null if nothing exists. Adds `refused`, the error, if the token lacks permission. */
 const found = asking => asking.then(answer => ({answer}), error => {
@@ -88,11 +87,6 @@ class Versioned extends Plain {
 
 /** Returns the store for a mount such as "secret/", given its entry from sys/internal/ui/mounts. */
 export const storeAt = (mount, {type, options}) => (type === "kv" && options?.version === "2" ? new Versioned(mount) : new Plain(mount));
-
-export async function storeOf(place) {
-  const mount = await usableMount(place);
-  return storeAt(mount.path, mount);
-}
 
 /**
  * Calls work(path) for each secret, and returns [[path, message]] for the failures. Any error other than 400, 403 or 404 stops

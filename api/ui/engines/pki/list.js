@@ -20,9 +20,9 @@ class Pager {
   constructor(path) {
     this.path = path;
   }
-  /** A policy's pagination_limit refuses larger pages. The request is then repeated without a limit, and the server picks the size. */
+  /** A policy's pagination_limit refuses larger pages. The request is then repeated with "max", and the server picks the size. */
   async request() {
-    const asking = orNone(null, read(this.path, {list: "true", ...(this.after && {after: this.after}), ...(this.limit && {limit: this.limit})}));
+    const asking = orNone(null, read(this.path, {list: "true", ...(this.after && {after: this.after}), limit: this.limit || "max"}));
     const {value, refused} = await attempt(asking);
     if (!refused) return value;
     if (!this.limit) throw refused;

@@ -38,22 +38,25 @@ const isShared = ({aliases}) => aliases.length > 1;
 /**
  * Revokes before deleting, so that the user can try again if that fails. Revoking an entity also locks it, which keeps a running
  * application from logging in again. The lock is lifted afterwards, because a later role may get the same role ID.
+ * toUnlock: the IDs of the entities that were not locked before, also those that a failed attempt has locked.
  */
-async function revokeAround(app, removeAll) {
+async function revokeAround(app, removeAll, toUnlock) {
   const entities = await entitiesOf(app);
+  for (const {id, disabled} of entities) if (!disabled) toUnlock.add(id);
   await each(entities, entity => (isShared(entity) ? revokeOwn(entity, app) : write(`${pathOf(entity)}/revoke`)));
   await removeAll();
-  await each(entities, entity => (isShared(entity) ? revokeOwn(entity, app) : entity.disabled || attempt(write(pathOf(entity), {disabled: false}))));
+  await each(entities, entity => (isShared(entity) ? revokeOwn(entity, app) : toUnlock.has(entity.id) && attempt(write(pathOf(entity), {disabled: false}))));
 }
 
 /** Returns describe(), for the dialog, and revokeAround(removeAll), which does what the dialog has said. */
 export function holdingsOf(app) {
+  const toUnlock = new Set();
   let refused;
   return {
     async describe() {
       ({refused} = await attempt(entitiesOf(app)));
       return incomplete(STAY, refused) || h("p", null, "Its tokens are revoked, and so are the credentials that it holds, such as database users.");
     },
-    revokeAround: removeAll => (refused ? removeAll() : revokeAround(app, removeAll)),
+    revokeAround: removeAll => (refused ? removeAll() : revokeAround(app, removeAll, toUnlock)),
   };
 }
