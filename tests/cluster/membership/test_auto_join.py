@@ -84,6 +84,14 @@ def test_a_node_joins_the_running_instances_that_have_the_tag(cluster, instances
     assert "127.0.0.7" not in node.process.text() and "127.0.0.8" not in node.process.text()
 
 
+def test_init_is_refused_if_an_instance_with_the_tag_is_initialized(cluster: Any, instances: Instances) -> None:
+    instances.run(NOBODY)
+    instances.run("127.0.0.1")
+    cluster.nodes[0].root.write("sys/seal").ok(204)
+    node = cluster.add_node("node2", storage_extra=stanza(cluster, instances.search()))
+    node.api("PUT", "sys/init", recovery_shares=1, recovery_threshold=1).refused(400, "Vault is already initialized at https://127.0.0.1:")
+
+
 def test_who_it_is_and_its_region_are_found_out_by_an_instance_itself(cluster, instances: Instances) -> None:
     instances.run("127.0.0.1")
     search = instances.search(region="", access_key_id="", secret_access_key="", endpoint="")

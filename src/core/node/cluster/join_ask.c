@@ -10,6 +10,7 @@
 #define REDIRECTS_MAX 3
 #define JOIN_MS       30000
 #define ADDRESS_MS    3000
+#define STATUS_MS     3000
 
 static struct http *open_http(const json_t *params, int64_t timeout_ms)
 {
@@ -95,7 +96,7 @@ int join_ask(const json_t *params, const char *path, const json_t *body, json_t 
 int join_ask_initialized(const json_t *params, bool *ret_is_initialized, struct err *err)
 {
     json_t *answer = NULL;
-    int rc = request_target(params, "seal-status", NULL, JOIN_MS, &answer, err);
+    int rc = request_target(params, "seal-status", NULL, STATUS_MS, &answer, err);
     const json_t *flag = json_object_get(answer, "initialized");
     if (rc == OK && !json_is_boolean(flag))
         rc = fail_unexpected(params, err);

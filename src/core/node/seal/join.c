@@ -34,6 +34,8 @@
 #define ASK_AGAIN_MS 5000 /* when nothing has come for so long, */
 #define VAIN_MAX     12   /* so many times in a row at the most */
 
+#define SURVEY_MS 15000 /* before an init: its client must still be waiting when the keys are ready */
+
 #define UNAVAILABLE_TRIES    8
 #define UNAVAILABLE_PAUSE_MS 500
 
@@ -461,6 +463,38 @@ static bool try_all_targets(struct core *core, bool logs)
     core->node->sealing->join_tls_error = tls_error;
     pthread_mutex_unlock(&core->node->sealing->seal_mutex);
     return false;
+}
+
+struct survey {
+    int64_t deadline_ms;
+    char member[256]; /* the address of a node that is initialized */
+};
+
+static int find_member(struct core *core, const json_t *node, void *arg, struct err *err)
+{
+    struct survey *survey = arg;
+    bool is_member = false;
+    (void)core;
+    if (clock_steady_ms() >= survey->deadline_ms || join_ask_initialized(node, &is_member, err) != OK || !is_member)
+        return ERR_NOTFOUND;
+    snprintf(survey->member, sizeof survey->member, "%s", json_str(node, "leader_api_addr", ""));
+    return OK;
+}
+
+int join_check_no_cluster(struct core *core, struct err *err)
+{
+    struct survey survey = {.deadline_ms = clock_steady_ms() + SURVEY_MS};
+    json_t *target;
+    size_t i;
+    json_array_foreach(core->options.retry_join, i, target) {
+        if (clock_steady_ms() < survey.deadline_ms &&
+            try_target(core, target, find_member, &survey, &(struct err){0}) == OK)
+            return err_set(err, ERR_INVALID,
+                           "Vault is already initialized at %s. This node joins that cluster once it is unsealed and "
+                           "has a leader. To create another cluster instead, change retry_join",
+                           survey.member);
+    }
+    return OK;
 }
 
 static int64_t retry_join(void *arg)

@@ -282,6 +282,8 @@ int seal_init(struct core *core, const struct seal_birth *wish, json_t **ret_res
     if (rc == OK)
         rc = check_recipients(&birth, prefix, err);
     if (rc == OK)
+        rc = join_check_no_cluster(core, err);
+    if (rc == OK)
         rc = make_keys(core, &birth, err);
     if (rc == OK)
         rc = init(core, &birth, ret_result, err);

@@ -183,6 +183,8 @@ int join_read(struct core *core, json_t **ret_join, struct err *err) MUST_CHECK;
 void join_trust_stored(struct core *core);
 /* The same, if it is unsealed, in the background. */
 void join_trust_again(struct core *core);
+/* ERR_INVALID if a node in retry_join is initialized. Those that do not answer in time are ignored. Waits. */
+int join_check_no_cluster(struct core *core, struct err *err) MUST_CHECK;
 /* Starts asking the configured nodes, in the background. */
 void join_retry_start(struct core *core);
 /* Sees to it that this node trusts the state's authority, as it stands in "core/join". Under seal_mutex. */
