@@ -125,7 +125,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "A quarantine keeps expired credentials alive, and holds rotations: see coffer operator raft quarantine."
+          summary: "A quarantine keeps expired credentials alive, and can hold rotations and backups: see coffer operator raft quarantine."
       # These two only inform: a new or a test cluster has neither, and snapshots may be saved from outside.
       - alert: CofferNoAuditDevice
         expr: max by (coffer_site) (coffer_cluster_findings{kind="no_audit_device"}) > 0

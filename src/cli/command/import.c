@@ -302,6 +302,8 @@ static int conclude_import(struct cli *cli, const json_t *report)
     if (json_object_get(report, "root_token") != NULL)
         cli_success(cli, "Root token for what is left to do: %s\nRevoke it afterwards.\n",
                     json_str(report, "root_token", ""));
+    cli_success(cli, "A quarantine holds rotations, and the imported leases as they expire. Once the other server has "
+                     "stopped for good, end it with \"coffer operator raft quarantine extend\".\n");
     if (!json_flag(report, "has_unseal_keys", true))
         return cli_success(cli, "Success! The data was imported, with the tokens of the other server. That had no "
                                 "recovery keys, so this one keeps its own keys.");

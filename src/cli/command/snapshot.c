@@ -130,9 +130,11 @@ static void warn_after_restore(struct cli *cli, bool is_forced)
               stderr);
     fprintf(
         stderr,
-        "WARNING! A quarantine holds expired leases and overdue rotations until you end it.%s Leases that expire from "
-        "now on are revoked, even if their renewal was lost. See \"coffer operator raft quarantine\".\n",
-        is_forced ? " If the snapshot is another cluster's, it holds all scheduled rotations." : "");
+        "WARNING! A quarantine holds expired leases and overdue rotations until you end it. Leases that expire from "
+        "now on are revoked, even if their renewal was lost.%s See \"coffer operator raft quarantine\".\n",
+        is_forced ? " But if the snapshot is another cluster's, the quarantine holds those too, and all scheduled "
+                    "rotations and snapshots."
+                  : "");
     fputs("WARNING! Only revocations that this cluster still had stay on their CRL. Certificates issued since the "
           "snapshot are unknown: revoke them by their PEM, or replace their issuer.\n",
           stderr);

@@ -377,7 +377,8 @@ static int extend_lease(struct request *req, struct lease *lease, void *arg)
     if (lease->state != LEASE_ACTIVE && lease->filed_s > until_s)
         return OK; /* it is being created or revoked, as usual */
     bool may_renew = token == NULL || !is_locked_out(req, token);
-    if (lease->expires_s <= until_s || lease->state != LEASE_ACTIVE) {
+    int64_t held_until_s = lease_is_inherited(req, lease) ? MAX(until_s, request_time_s(req)) : until_s;
+    if (lease->expires_s <= held_until_s || lease->state != LEASE_ACTIVE) {
         int64_t end_s = now_s + (extension->ttl_s != 0 ? extension->ttl_s : term.ttl_s);
         return extend_held_lease(req, extension, lease, may_renew ? end_s : 0, has_token_ended);
     }

@@ -75,6 +75,7 @@ def test_users_of_before_are_deleted_when_their_leases_end_or_are_revoked(nodes:
     root = coffer.client(token)
     assert root.list("sys/leases/lookup/aws/creds/reader").ok(200).data["keys"] == ["a", "b"]
     assert moto.users() == {"vault-token-ends", "vault-token-stays"}
+    root.write("sys/storage/raft/quarantine/revoke").ok(204)
     wait_for("the user whose lease has ended is gone", lambda: moto.users() == {"vault-token-stays"}, timeout=60)
     root.write("sys/leases/revoke", lease_id="aws/creds/reader/b", sync=True).ok(204)
     assert not moto.users()

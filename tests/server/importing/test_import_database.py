@@ -9,6 +9,7 @@ import pytest
 from lib.databases import PASSWORD, MariaDB, PostgreSQL
 from lib.node import Bao
 from lib.process import wait_for
+from lib.quarantine import QUARANTINE
 
 if TYPE_CHECKING:
     import pathlib
@@ -17,7 +18,7 @@ if TYPE_CHECKING:
 
 
 @pytest.mark.parametrize("kind", [PostgreSQL, MariaDB], ids=lambda kind: kind.kind)
-def test_users_of_before_are_dropped_on_time_and_new_ones_are_created(nodes: Any, kind: type, tmp_path: pathlib.Path) -> None:
+def test_users_of_before_are_dropped_once_the_quarantine_ends_and_new_ones_are_created(nodes: Any, kind: type, tmp_path: pathlib.Path) -> None:
     database = kind()
     try:
         bao: Node = nodes.node(cls=Bao)
@@ -42,6 +43,10 @@ def test_users_of_before_are_dropped_on_time_and_new_ones_are_created(nodes: Any
         assert done.returncode == 0, done.stderr
         root = coffer.client(bao.keys.root_token)
         assert database.may(long.data["username"], long.data["password"])
+        assert "coffer operator raft quarantine extend" in done.stdout
+        wait_for("the lease that has ended is held", lambda: root.read(QUARANTINE).ok(200).data["leases"], timeout=60)
+        assert short.data["username"] in database.users()
+        root.write(f"{QUARANTINE}/revoke").ok(204)
         wait_for("the user whose lease has ended is gone",
                  lambda: not database.may(short.data["username"], short.data["password"]), timeout=60)
         root.write("sys/leases/revoke", lease_id=long.lease_id, sync=True).ok(204)

@@ -179,7 +179,10 @@ def test_vaults_hmac_keys_are_imported(move: Move) -> None:
     assert move.root.write("transit/hmac/mac", input=TEXT).ok(200).data["hmac"] == move.hmac
 
 
-def test_an_overdue_static_role_is_rotated(move: Move) -> None:
+def test_an_overdue_static_role_is_rotated_only_once_the_quarantine_ends(move: Move) -> None:
+    held = wait_for("the rotation is held", lambda: (data := move.root.read("sys/storage/raft/quarantine").ok(200).data)["rotations"] and data)
+    assert move.database.may("billing", move.password) and held["leases"] == [], "the server's own timers are no leases"
+    move.root.write("sys/storage/raft/quarantine/extend").ok(200)
     wait_for("the old password stops working", lambda: not move.database.may("billing", move.password))
 
 
@@ -227,10 +230,6 @@ def test_only_the_settings_of_the_old_cluster_are_reported(move: Move) -> None:
         assert move.coffer.cli(*text.partition(": coffer ")[2].split(), token=move.coffer.keys.root_token).returncode == 0
     assert move.root.read("sys/rotate/config").ok(200).data["interval"] == "2400h0m0s"
     assert move.root.read("sys/storage/raft/autopilot/configuration").ok(200).data["min_quorum"] == 3
-
-
-def test_the_servers_own_timers_are_not_listed_in_the_quarantine(move: Move) -> None:
-    assert move.root.read("sys/storage/raft/quarantine").ok(200).data["leases"] == []
 
 
 # ---- What cannot be imported ----

@@ -8,31 +8,11 @@
 #include "core/node/expiry/expiry_private.h"
 #include "core/records/lease/held.h"
 #include "core/records/quota/quota_leases.h"
-#include "core/records/token/token_private.h"
-
-/* The namespace may be deleted or sealed, which is no error. Unsealing starts another scan. */
-static int grant_reserve(struct request *req, const char *name, const char *path)
-{
-    int rc = lease_quota_grant_reserve(req, name, path);
-    return rc == ERR_NOTFOUND || rc == ERR_SEALED ? OK : rc;
-}
-
-static int visit_lease(struct request *req, struct lease *lease, void *arg)
-{
-    (void)arg;
-    return grant_reserve(req, lease->id, lease_creation_path(req, lease));
-}
-
-static int visit_token(struct request *req, const char *hash, const char *path, void *arg)
-{
-    (void)arg;
-    return token_has_lease(path) ? grant_reserve(req, hash, path) : OK;
-}
 
 /* After a failure, the worker's next pass starts the scan again. */
 static void scan_all(void *arg)
 {
-    static const struct held_visitor visitor = {.lease = visit_lease, .token = visit_token};
+    static const struct held_visitor visitor = {.lease = held_reserve_for_lease, .token = held_reserve_for_token};
     struct expiry *expiry = arg;
     uint64_t revision = lease_quotas_revision(expiry->core->lease_quotas);
     bool is_complete = held_visit_all(expiry->core, expiry->epoch, &visitor, NULL) == OK;

@@ -10,6 +10,7 @@
 #include "base/pool.h"
 #include "core/context/core.h"
 #include "core/node/expiry/expiry_private.h"
+#include "core/records/lease/held.h"
 #include "core/records/lease/lease_private.h"
 #include "core/records/expiry/quarantine_record.h"
 #include "core/records/request/request_run.h"
@@ -30,7 +31,7 @@ static int expire_token(struct request *req, const struct due *due, bool *ret_mo
 {
     json_t *entry;
     struct token *token;
-    bool more = false;
+    bool more = false, is_held;
     int rc = txn_get(req->txn, due->entry, &entry);
     if (rc != OK) /* a renewal was quicker, and has filed it for later */
         return rc == ERR_NOTFOUND ? OK : rc;
@@ -40,6 +41,8 @@ static int expire_token(struct request *req, const struct due *due, bool *ret_mo
         return rc;
     if (token != NULL)
         return token_settle_grace(req, token);
+    if ((rc = held_add_token(req, due, &is_held)) != OK || is_held)
+        return rc;
     rc = token_expire(req, due->target, &more);
     *ret_more |= more;
     return rc == OK && !more ? txn_delete(req->txn, due->entry) : rc;

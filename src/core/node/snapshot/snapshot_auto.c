@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "core/engine/request.h"
 #include "core/node/snapshot/snapshot_private.h"
+#include "core/records/expiry/quarantine_record.h"
 #include "snapshot_store/snapshot_store.h"
 #include "storage/txn/txn.h"
 
@@ -180,6 +181,13 @@ static json_t *time_of(const json_t *status, const char *key, int64_t usual_ms)
     return ms > 0 ? text_time(ms * 1000000) : json_string(NEVER);
 }
 
+static const char *error_of(struct request *req, const json_t *status)
+{
+    if (quarantine_holds(req, WORK_SNAPSHOT))
+        return "no snapshot is saved until the quarantine ends. See \"coffer operator raft quarantine\"";
+    return json_str(status, "error", "");
+}
+
 int snapshot_auto_status(struct request *req, const char *name, json_t **ret_status)
 {
     json_t *config, *status = NULL;
@@ -193,7 +201,7 @@ int snapshot_auto_status(struct request *req, const char *name, json_t **ret_sta
     int64_t now_ms = request_time_ns(req) / 1000000;
     *ret_status = json_pack(
         "{s:I, s:o, s:s, s:o, s:s, s:o, s:o, s:s}", "consecutive_errors", (json_int_t)json_int(status, "errors", 0),
-        "last_snapshot_end", time_of(status, "last_end_ms", 0), "last_snapshot_error", json_str(status, "error", ""),
+        "last_snapshot_end", time_of(status, "last_end_ms", 0), "last_snapshot_error", error_of(req, status),
         "last_snapshot_start", time_of(status, "last_start_ms", 0), "last_snapshot_url",
         json_str(status, "last_url", ""), "next_snapshot_start", time_of(status, "next_ms", now_ms), "snapshot_start",
         time_of(status, "start_ms", 0), "snapshot_url", json_str(status, "url", ""));

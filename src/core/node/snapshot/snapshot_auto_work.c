@@ -17,6 +17,7 @@
 #include "core/node/snapshot/snapshot_auto.h"
 #include "core/node/snapshot/snapshot_private.h"
 #include "snapshot_store/snapshot_store.h"
+#include "core/records/expiry/quarantine_record.h"
 #include "core/records/request/request_run.h"
 #include "storage/txn/txn.h"
 
@@ -176,7 +177,7 @@ static int list(struct request *req, void *arg)
     json_t **names = arg;
     json_decref(*names);
     *names = NULL;
-    return snapshot_auto_list(req, names);
+    return quarantine_holds(req, WORK_SNAPSHOT) ? OK : snapshot_auto_list(req, names);
 }
 
 static void look(struct snapshot_auto *worker)

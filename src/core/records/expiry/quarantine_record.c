@@ -7,6 +7,9 @@
 
 #define ROTATIONS "scheduled rotations and plugins' periodic work"
 
+#define WORK_ON_PASSWORDS (WORK_OVERDUE_ROTATION | WORK_ROTATION | WORK_REPAIR)
+#define ISSUED_IN         "issued_in" /* of a lease: the start of the quarantine during which it was issued */
+
 /*
  * For each cause of a quarantine: the work that it suspends (`holds`), and the text for operators. If a quarantine has
  * several causes, the first in this table applies.
@@ -21,19 +24,24 @@ static const struct cause {
      * unbounded, so lease quotas make no allowance for them.
      */
     [CAUSE_OUTAGE] =
-        {NULL, WORK_OVERDUE_ROTATION | WORK_ROTATION | WORK_REPAIR,
+        {NULL, WORK_ON_PASSWORDS,
          "Since an outage, and until the secondaries answer, a quarantine holds expired leases, " ROTATIONS},
-    /* This may be a test restore, while the original cluster is still serving. */
-    [CAUSE_FORCED_RESTORE] = {"forced", WORK_OVERDUE_ROTATION | WORK_ROTATION | WORK_REPAIR,
-                              "Since a forced restore, a quarantine holds the leases that had expired, " ROTATIONS},
+    /* This may be a rehearsal, while the original cluster still serves, and saves its snapshots in the same place. */
+    [CAUSE_FORCED_RESTORE] = {"foreign_snapshot", WORK_ON_PASSWORDS | WORK_REVOCATION | WORK_SNAPSHOT,
+                              "Since a forced restore, a quarantine holds the snapshot's leases as they expire, "
+                              "scheduled snapshots, " ROTATIONS},
+    /* This may be a rehearsal too. But the snapshot schedules are not imported: they are this cluster's own. */
+    [CAUSE_IMPORT] = {"foreign_server", WORK_ON_PASSWORDS | WORK_REVOCATION,
+                      "Since an import, a quarantine holds the imported leases as they expire, " ROTATIONS},
+    [CAUSE_OLD_FORCED_RESTORE] = {"forced", WORK_ON_PASSWORDS,
+                                  "Since a forced restore, a quarantine holds the leases that had expired, " ROTATIONS},
     /*
      * The former primary may still be rotating passwords. Interrupted rotations are finished nevertheless, because this
      * site's clients need a password that works.
      */
     [CAUSE_PROMOTION] = {"promotion", WORK_OVERDUE_ROTATION | WORK_ROTATION,
                          "Since a forced promotion, a quarantine holds the leases that had expired, " ROTATIONS},
-    /* The server that was imported has stopped, so rotations are safe. */
-    [CAUSE_IMPORT] = {"import", 0, "Since an import, a quarantine holds the leases that had expired"},
+    [CAUSE_OLD_IMPORT] = {"import", 0, "Since an import, a quarantine holds the leases that had expired"},
     /* This also covers all restores by versions up to 2.3, whose quarantine may never have been ended. */
     [CAUSE_RESTORE] = {NULL, WORK_OVERDUE_ROTATION,
                        "Since a restore or a recovery, a quarantine holds the leases and rotations that were overdue"},
@@ -52,9 +60,11 @@ int quarantine_read(struct txn *txn, json_t **ret_record)
 
 void quarantine_add_cause(json_t *record, enum quarantine_cause cause)
 {
-    json_object_del(record, causes[CAUSE_IMPORT].flag); /* an import suspends less work, and would hide CAUSE_RESTORE */
+    json_object_del(record, causes[CAUSE_OLD_IMPORT].flag); /* it suspends less work, and would hide CAUSE_RESTORE */
     if (causes[cause].flag != NULL)
         json_object_set_new(record, causes[cause].flag, json_true());
+    if ((causes[cause].holds & WORK_REVOCATION) != 0) /* the strictest cause that a leader of 2.6.0 knows */
+        json_object_set_new(record, causes[CAUSE_OLD_FORCED_RESTORE].flag, json_true());
 }
 
 /* NULL if there is no quarantine. An unreadable record counts as the strictest cause. */
@@ -84,7 +94,8 @@ static bool cause_holds(const struct cause *cause, enum quarantine_work work)
 
 bool quarantine_holds(struct request *req, enum quarantine_work work)
 {
-    return cause_holds(current_cause(req), work);
+    return cause_holds(stored_cause(req), work) ||
+           (cause_holds(&causes[CAUSE_OUTAGE], work) && quarantine_awaits_sites(req->core));
 }
 
 int quarantine_place_of(struct request *req, enum quarantine_work work, int64_t *ret_when_s)
@@ -133,6 +144,26 @@ int64_t quarantine_of_state(struct core *core)
     (void)!read_until(txn, &until_s);
     txn_free(txn);
     return until_s;
+}
+
+/* ---- Leases that another cluster may still serve ---- */
+
+/* A mark is used instead of the time of issue, because the clocks of the two clusters need not agree. */
+int quarantine_note_issued(struct request *req, json_t *lease)
+{
+    int64_t until_s;
+    int rc = quarantine_until(req, &until_s);
+    if (rc == OK && until_s != 0)
+        json_object_set_new(lease, ISSUED_IN, json_integer(until_s));
+    return rc;
+}
+
+bool quarantine_holds_lease(struct request *req, const json_t *lease)
+{
+    int64_t until_s;
+    if (quarantine_is_exempt(lease) || !quarantine_holds(req, WORK_REVOCATION))
+        return false;
+    return read_until(req->txn, &until_s) != OK || json_int(lease, ISSUED_IN, 0) != until_s;
 }
 
 /* ---- A primary's wait for its secondaries ---- */

@@ -23,15 +23,19 @@ struct txn;
 enum quarantine_cause {
     CAUSE_OUTAGE,
     CAUSE_FORCED_RESTORE, /* of a snapshot that may be another cluster's */
-    CAUSE_PROMOTION,
     CAUSE_IMPORT,
-    CAUSE_RESTORE, /* or a recovery with peers.json */
+    CAUSE_OLD_FORCED_RESTORE, /* by a release up to 2.6.0. Its quarantine may be forgotten, so it holds no more now */
+    CAUSE_PROMOTION,
+    CAUSE_OLD_IMPORT, /* likewise */
+    CAUSE_RESTORE,    /* or a recovery with peers.json */
 };
 
 enum quarantine_work {
     WORK_OVERDUE_ROTATION = 1 << 0, /* due before the quarantine began */
     WORK_ROTATION = 1 << 1,         /* due later; also plugins' periodic work */
     WORK_REPAIR = 1 << 2,           /* finishing an interrupted rotation */
+    WORK_REVOCATION = 1 << 3,       /* of the leases from before the quarantine that end later */
+    WORK_SNAPSHOT = 1 << 4,         /* saving and deleting scheduled snapshots */
 };
 
 /* Reads the quarantine's record as a new reference. Sets *ret_record to NULL if there is no quarantine. */
@@ -53,6 +57,14 @@ bool quarantine_is_of_promotion(struct request *req);
 int quarantine_until(struct request *req, int64_t *ret_until_s) MUST_CHECK;
 /* Like quarantine_until(), for health and status on any initialized node. Also 0 if the record cannot be read. */
 int64_t quarantine_of_state(struct core *core);
+
+/* Marks a new lease's record as this cluster's own, so that the present quarantine does not hold it. */
+int quarantine_note_issued(struct request *req, json_t *lease) MUST_CHECK;
+/*
+ * Whether the lease with this record must not be revoked when it ends, because another cluster may still renew it. The
+ * worker then moves it to the quarantine's start in the expiry index, where it is held like those that had expired.
+ */
+bool quarantine_holds_lease(struct request *req, const json_t *lease);
 
 /*
  * Whether this primary site has had an outage, and does not know yet whether a secondary was promoted meanwhile

@@ -6,8 +6,11 @@
 #include "core/records/lease/lease_grace.h"
 #include "core/records/lease/token_family.h"
 #include "core/records/namespace/realm.h"
+#include "core/records/quota/quota_leases.h"
 #include "core/records/request/request_run.h"
 #include "core/records/token/token_grace.h"
+#include "core/records/token/token_private.h"
+#include "storage/txn/txn.h"
 
 #define VISITED_AT_ONCE 128
 
@@ -46,6 +49,87 @@ int held_page_fill(struct request *req, void *arg)
             rc = token_family_collect(req, due->target, &families);
     }
     return rc;
+}
+
+/* ---- Reserves in lease count quotas ---- */
+
+/* The namespace may be deleted or sealed, which is no error. Unsealing starts another scan. */
+static int grant_reserve(struct request *req, const char *name, const char *path)
+{
+    int rc = lease_quota_grant_reserve(req, name, path);
+    return rc == ERR_NOTFOUND || rc == ERR_SEALED ? OK : rc;
+}
+
+int held_reserve_for_lease(struct request *req, struct lease *lease, void *arg)
+{
+    (void)arg;
+    return grant_reserve(req, lease->id, lease_creation_path(req, lease));
+}
+
+int held_reserve_for_token(struct request *req, const char *hash, const char *path, void *arg)
+{
+    (void)arg;
+    return token_has_lease(path) ? grant_reserve(req, hash, path) : OK;
+}
+
+/* ---- Leases and tokens that expire during the quarantine ---- */
+
+int held_add_lease(struct request *req, struct lease *lease)
+{
+    int rc = held_reserve_for_lease(req, lease, NULL);
+    return rc == OK ? lease_quarantine(req, lease, WORK_REVOCATION) : rc;
+}
+
+/* Returns whether any of these leases is inherited, and grants the reserves for those. */
+static bool reserve_for_inherited(struct request *req, json_t *leases)
+{
+    struct lease *lease;
+    const char *id;
+    json_t *reason;
+    bool has_one = false;
+    json_object_foreach(leases, id, reason) {
+        if (lease_get(req, id, &lease) == OK && lease_is_inherited(req, lease))
+            has_one |= held_reserve_for_lease(req, lease, NULL) == OK;
+    }
+    return has_one;
+}
+
+/*
+ * Whether the token's family has an inherited lease. If so, the family's quotas get their reserves. An error counts as
+ * no, which is safe: each lease is checked again before it is revoked.
+ */
+static bool hold_family(struct request *req, const char *hash)
+{
+    struct token_families family = {.tokens = json_object(), .leases = json_object()};
+    json_t *path;
+    request_own(req, family.tokens);
+    request_own(req, family.leases);
+    bool is_held = token_family_collect(req, hash, &family) == OK && reserve_for_inherited(req, family.leases);
+    json_object_foreach(family.tokens, hash, path) {
+        is_held = is_held && held_reserve_for_token(req, hash, json_string_value(path), NULL) == OK;
+    }
+    req->err = (struct err){0};
+    return is_held;
+}
+
+/* The token's record is written back unchanged, so that a renewal in flight conflicts as it would with a removal. */
+static int move_token(struct request *req, const struct due *due)
+{
+    const char *path = token_record_path(req, due->target);
+    json_t *record;
+    int64_t until_s;
+    int rc = quarantine_until(req, &until_s);
+    if (rc == OK && (rc = txn_get(req->txn, path, &record)) == OK)
+        rc = txn_put_new(req->txn, path, record);
+    if (rc == OK)
+        rc = txn_delete(req->txn, due->entry);
+    return rc == OK ? expiry_file(req, until_s, 't', due->target, due->target) : rc;
+}
+
+int held_add_token(struct request *req, const struct due *due, bool *ret_is_held)
+{
+    *ret_is_held = !quarantine_exempts(req) && quarantine_holds(req, WORK_REVOCATION) && hold_family(req, due->target);
+    return *ret_is_held ? move_token(req, due) : OK;
 }
 
 /* ---- Visiting ---- */

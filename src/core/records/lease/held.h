@@ -24,6 +24,18 @@ struct held_page {
  */
 int held_page_fill(struct request *req, void *page) MUST_CHECK;
 
+/* Grant a reserve to the quota that counts a held lease or token. They fit struct held_visitor; arg is unused. */
+int held_reserve_for_lease(struct request *req, struct lease *lease, void *arg) MUST_CHECK;
+int held_reserve_for_token(struct request *req, const char *hash, const char *path, void *arg) MUST_CHECK;
+
+/* Moves an inherited lease that is due into the quarantine: see quarantine_holds_lease(). */
+int held_add_lease(struct request *req, struct lease *lease) MUST_CHECK;
+/*
+ * Moves a token that has just expired into the quarantine, if that holds a lease of its family. The operator can then
+ * still extend those leases, or revoke them by their token. The request must be an internal one.
+ */
+int held_add_token(struct request *req, const struct due *due, bool *ret_is_held) MUST_CHECK;
+
 /* Callbacks for held_visit_all(). After a transaction conflict, they are called again for the same items. */
 struct held_visitor {
     int (*lease)(struct request *req, struct lease *lease, void *arg);                /* not for the mounts' timers */

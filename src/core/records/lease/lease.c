@@ -182,6 +182,11 @@ static int put_entry(struct request *req, const struct lease *lease)
     return expiry_file_entry(req, lease->filed_s, 'l', lease->uid, entry_of(req, lease));
 }
 
+bool lease_is_inherited(struct request *req, const struct lease *lease)
+{
+    return !lease->is_timer && quarantine_holds_lease(req, lease->record);
+}
+
 bool lease_awaits_sites(struct request *req, const struct lease *lease)
 {
     if (!quarantine_awaits_sites(req->core))

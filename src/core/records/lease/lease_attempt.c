@@ -17,6 +17,7 @@
 
 #include "base/json.h"
 #include "base/log.h"
+#include "core/records/lease/held.h"
 #include "core/records/lease/lease_grace.h"
 #include "core/records/lease/lease_lock.h"
 #include "core/records/lease/lease_remains.h"
@@ -130,6 +131,8 @@ static int claim_lease(struct request *req, void *arg)
         rc = mount_table_get(req, &req->mounts);
     if (rc == ERR_INVALID || (rc == OK && has_stale_entry(req, attempt, lease)))
         return drop_stale_entry(req, attempt);
+    if (rc == OK && attempt->due != NULL && lease_is_inherited(req, lease))
+        return held_add_lease(req, lease);
     if (rc != OK || (attempt->plan = choose_plan(req, attempt, lease)) == PLAN_NOTHING)
         return rc;
     if (attempt->plan != PLAN_EXTEND)

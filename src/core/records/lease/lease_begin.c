@@ -162,7 +162,8 @@ int lease_begin(struct request *req, const struct lease_terms *terms, json_t *da
     lease->deadline_s = now_s + DEADLINE_S;
     lease->event_type = terms->event_type;
     req->lease = lease;
-    return lease_insert(req, lease, lease->deadline_s);
+    rc = quarantine_note_issued(req, lease->record);
+    return rc == OK ? lease_insert(req, lease, lease->deadline_s) : rc;
 }
 
 static void truncate_warnings(struct request *req, size_t n)

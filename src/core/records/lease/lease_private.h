@@ -37,8 +37,10 @@ int lease_activate_in(struct request *own, void *granted_lease) MUST_CHECK;
 int lease_store(struct request *req, struct lease *lease) MUST_CHECK;
 /* Moves it to another place in the order of expiry, and stores it. */
 int lease_refile(struct request *req, struct lease *lease, int64_t when_s) MUST_CHECK;
-/* The same for a timer, so that it is due when the quarantine ends. */
+/* The same, so that it is due when the quarantine ends. */
 int lease_quarantine(struct request *req, struct lease *lease, enum quarantine_work work) MUST_CHECK;
+/* quarantine_holds_lease(). Never for a timer, whose engine knows whether its work must wait. */
+bool lease_is_inherited(struct request *req, const struct lease *lease);
 /* Whether the worker must leave it alone: see quarantine_awaits_sites(). */
 bool lease_awaits_sites(struct request *req, const struct lease *lease);
 /* Whether the worker will revoke it without another request; for a client, also during a later quarantine. */
