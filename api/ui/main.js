@@ -107,9 +107,9 @@ async function page() {
 }
 
 async function failure(error) {
-  const {head, problem} = await import("./base/parts.js");
+  const {button, head, problem} = await import("./base/parts.js");
   const title = error.approval ? "This page needs approval" : error.status === 403 ? "You may not see this page" : "This page cannot be shown";
-  return [head(title), problem(error)];
+  return [head(title), problem(error), error.isTransient && button("Try again", show, {type: "button"})];
 }
 
 /** None if its module cannot be loaded: the page then says why. */
@@ -155,7 +155,11 @@ async function show() {
 }
 
 addEventListener("hashchange", show);
-addEventListener("click", ({target}) => target.closest("a[href^='#']") && clearMessages());
+addEventListener("click", ({target}) => {
+  const followed = target.closest("a[href^='#']");
+  if (followed) clearMessages();
+  if (followed?.closest(".frame") && followed.hash === location.hash) show(); // the browser ignores a link to the present page
+});
 if (!location.pathname.endsWith("/callback")) session.join();
 show();
 if (!BEFORE.test(location.pathname)) menu().then(frame => shown === null && surround(frame));

@@ -9,6 +9,7 @@ import {namespace, session, wrappingTokens} from "./session.js";
 const PLAIN = [
   [/^Vault is sealed$/, "This node has been sealed. Your input is still here: try again when it is unsealed."],
   [/^Vault is not initialized$/, "This node is not initialized."],
+  [/^unsupported path: a name/, "A name"],
   [/^no handler for route "(.*)"\. route entry not found\.$/, "Nothing is enabled at $1. It may have been disabled or moved."],
 ];
 
@@ -22,7 +23,7 @@ export class Refused extends Error {
   constructor(status, answer, {method, path, denial, approval} = {}) {
     super(plainly(answer?.errors?.join("\n").trim().replace(/^1 error occurred:\s*\* /, ""))
       || (status === 404 && path ? `There is nothing at ${path}. It may have been deleted.` : `the server responded with status ${status}`));
-    Object.assign(this, {status, answer, method, path, denial, approval});
+    Object.assign(this, {status, answer, method, path, denial, approval, isTransient: status >= 500});
   }
 }
 
@@ -37,17 +38,20 @@ export const leader = () => ask("GET", "sys/leader", {token: null, within: ""});
 /** The error for a node that has become a standby, with a link to this page on the leader. */
 export async function moved() {
   const address = (await leader().catch(() => null))?.leader_address;
-  if (!/^https?:/.test(address)) return new Error("This node is no longer the leader, and no other is known yet. Try again in a moment.");
+  if (!/^https?:/.test(address)) return transient("This node is no longer the leader, and no other is known yet. Try again in a moment.");
   return Object.assign(new Error(`This node is no longer the leader. The leader is now ${address}, where you have to log in again.`),
     {link: ["Go to the leader", `${address}/ui/${location.search}${location.hash}`]});
 }
 
+/** An error with `isTransient` may not occur again, so a page that it has stopped offers another attempt. */
+const transient = message => Object.assign(new Error(message), {isTransient: true});
+
 function silent() {
-  throw new Error(SILENT);
+  throw transient(SILENT);
 }
 
 /** This is no Refused, so that no page takes a proxy's 403 or 404 for the server's word about a path. */
-const foreign = ({status}) => new Error(`The answer (status ${status}) did not come from Coffer, but probably from a proxy in front of it. Your input is still here: try again in a moment.`);
+const foreign = ({status}) => transient(`The answer (status ${status}) did not come from Coffer, but probably from a proxy in front of it. Your input is still here: try again in a moment.`);
 
 async function bodyOf(response) {
   const type = response.headers.get("Content-Type") ?? "";

@@ -29,8 +29,8 @@ function valuesView({data, auth, wrap_info: wrapped, lease_id: leaseId}) {
   return hiddenValues(Object.fromEntries(entries), {open: isCredential || isVersion ? entries.map(([name]) => name).filter(name => NOT_SECRET.test(name)) : []});
 }
 
-/** Renders the response, with its secrets hidden. It cannot be unwrapped again, so it is guarded (once.js). */
-export function unwrappedView(answer) {
+/** Renders the response, with its secrets hidden. It cannot be unwrapped again, so it is guarded (once.js) under the name `what`. */
+export function unwrappedView(answer, what = "the secret that you opened") {
   if (!(answer?.data ?? answer?.auth ?? answer?.wrap_info)) return answerView(answer);
-  return shownOnce("the secret that you opened", answer.lease_id ? lease(answer) : null, valuesView(answer));
+  return shownOnce(what, answer.lease_id ? lease(answer) : null, valuesView(answer));
 }

@@ -13,7 +13,7 @@
 
 static const struct field config_fields[] = {
     {"max_versions", FIELD_INT,
-     "Maximum number of versions per key, up to 10000; default 10. A key's own value takes precedence."},
+     "Versions to keep per key, up to 10000; default 10. Older ones are destroyed. A key's own value takes precedence."},
     {"cas_required", FIELD_BOOL, "Require every write to name the version that it replaces (options.cas)."},
     {"metadata_cas_required", FIELD_BOOL,
      "Require every metadata write to name the metadata version that it replaces (metadata_cas)."},
@@ -55,7 +55,7 @@ static const struct field versions_fields[] = {
 static const struct field metadata_fields[] = {
     {"path", FIELD_STRING, "Path of the secret."},
     {"max_versions", FIELD_INT,
-     "Maximum number of versions, up to 10000. It takes precedence over the mount's value; 0 uses that."},
+     "Versions to keep, up to 10000. Older ones are destroyed. It takes precedence over the mount's value; 0 uses that."},
     {"cas_required", FIELD_BOOL, "Require every write to name the version that it replaces (options.cas)."},
     {"delete_version_after", FIELD_DURATION,
      "Time after which a version is deleted automatically. The shorter of this value and the mount's applies."},

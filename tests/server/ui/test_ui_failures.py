@@ -70,10 +70,10 @@ def survey(browser: Browser, pages: list[str]) -> dict[str, Any]:
     return {page: browser.driver.execute_async_script(SURVEY, page) for page in pages}
 
 
-def faults(seen: dict[str, Any]) -> str:
-    """Of pages that cannot work: those that do not say so, say it in a program's words, or offer an action."""
+def faults(seen: dict[str, Any], *expected: str) -> str:
+    """Of pages that cannot work: those that do not say so, say it in a program's words, or offer an action that is not expected."""
     return "\n".join(f"{page} offers {one['actions']}: {one['text'][:200]!r}" for page, one in seen.items()
-                     if set(one["actions"]) - WAYS_BACK or RAW.search(one["text"]) or not one["complains"])
+                     if set(one["actions"]) - {*WAYS_BACK, *expected} or RAW.search(one["text"]) or not one["complains"])
 
 
 def test_every_page_is_in_the_survey() -> None:
@@ -99,12 +99,12 @@ def test_the_last_slash_of_a_mount_may_be_left_out(inside: Browser) -> None:
 
 
 @pytest.mark.parametrize("failure", FAILURES)
-def test_a_failing_server_is_reported_in_plain_words_and_nothing_is_offered(site: Node, browser: Browser, failure: str) -> None:
+def test_a_failing_server_is_reported_in_plain_words_and_only_another_attempt_is_offered(site: Node, browser: Browser, failure: str) -> None:
     log_in(site, browser, admin_token(site))
     browser.driver.execute_script(FAIL, FAILURES[failure])
     seen = survey(browser, EXISTING)
     assert {page for page, one in seen.items() if not one["hasFailed"]} == {"trace/", "unwrap/"}  # these ask nothing before a button is pressed
-    found = faults({page: one for page, one in seen.items() if one["hasFailed"]})
+    found = faults({page: one for page, one in seen.items() if one["hasFailed"]}, "Try again")
     assert not found, found
 
     browser.driver.execute_script("sessionStorage.clear(); location.hash = '#/unwrap/'")

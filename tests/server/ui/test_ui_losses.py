@@ -124,6 +124,16 @@ def test_a_logout_asks_while_another_tab_has_an_unsaved_key_and_not_once_it_is_s
         inside.driver.switch_to.window(first)
 
 
+def test_the_token_of_a_handover_outlasts_a_click(site: Node, inside: Browser) -> None:
+    visit(inside, "#/kv/secret/app/db")
+    inside.press("Hand over once")
+    inside.sees("Send this token")
+    token = inside.driver.find_element("css selector", ".notice pre").text
+    inside.press("Policies")
+    inside.sees("shown only once: the token that hands over secret/app/db")
+    assert token in content(inside)
+
+
 def test_credentials_stay_when_more_are_fetched_or_arrive_after_their_page_is_left(site: Node, inside: Browser, site_database: PostgreSQL) -> None:
     connect(site, site_database, "twice")
     visit(inside, "#/database/twice/")
@@ -238,6 +248,52 @@ def test_a_result_goes_when_its_input_changes(site: Node, inside: Browser) -> No
     inside.press("Verify")
     inside.sees("The request was sent before your latest change")
     assert "The signature is valid." not in inside.text()
+
+
+@pytest.mark.parametrize("same_key", [False, True])
+def test_saving_a_secret_keeps_a_colleagues_other_changes_and_a_conflict_hides_its_values(site: Node, inside: Browser, unique: str, same_key: bool) -> None:
+    site.root.write(f"secret/data/{unique}", data={"a": "first", "b": "old", "dropped": "x"}).ok()
+    visit(inside, f"#/kv/secret/{unique}")
+    inside.press("Edit")
+    inside.fill_labelled("Value", "-mine")
+    site.root.write(f"secret/data/{unique}", data={"a": "rotated" if same_key else "first", "b": "new", "added": None}).ok()
+    inside.press("Save")
+    if same_key:
+        inside.sees("Somebody else has saved version 2")
+        assert "rotated" not in inside.text()
+        inside.press("Show the values of a")
+        inside.sees("− rotated\n+ first-mine")
+        inside.press("Save mine as version 3")
+    inside.sees("Version 3")
+    assert site.root.read(f"secret/data/{unique}").ok(200).data["data"] == {"a": "first-mine", "b": "new", "added": None}
+
+
+@pytest.mark.parametrize(("page", "path", "kept"), [("at=/metadata/{path}&path=x", "metadata/x", 3), ("at=/config", "config", 10)])
+def test_a_limit_of_versions_asks_only_if_it_will_destroy_some(site: Node, inside: Browser, unique: str, page: str, path: str, kept: int) -> None:
+    site.root.write(f"sys/mounts/{unique}", type="kv-v2").ok()
+    for n in range(3):
+        site.root.write(f"{unique}/data/x", data={"n": n}).ok()
+    visit(inside, f"#/paths/{unique}/?{page}")
+    inside.fill(max_versions=str(kept - 1))
+    inside.press("Save")
+    inside.confirm("Cancel", "Keep fewer versions")
+    inside.fill(max_versions=str(kept))
+    inside.press("Save")
+    inside.sees("Saved.")
+    assert site.root.read(f"{unique}/{path}").ok(200).data["max_versions"] == kept
+
+
+def test_a_page_that_failed_can_be_tried_again_and_its_menu_item_refreshes_it(site: Node, browser: Browser, unique: str) -> None:
+    log_in(site, browser, admin_token(site))
+    browser.driver.execute_script("window.real = fetch; fetch = () => Promise.reject(new TypeError())")
+    browser.press("Policies")
+    browser.sees("The server is not responding")
+    browser.driver.execute_script("fetch = real")
+    browser.press("Try again")
+    browser.sees("New policy")
+    site.root.write(f"sys/policies/acl/a-{unique}", policy=ALL).ok()
+    browser.press("Policies")
+    browser.sees(f"a-{unique}")
 
 
 def test_what_is_typed_during_a_slow_save_stays_a_draft_and_revoking_the_token_asks_about_it(site: Node, browser: Browser, unique: str) -> None:

@@ -23,10 +23,10 @@ SECRETS = {
     "create a secret without versions": creation(FLAT, {"key": "theirs"}, made_in="engines/kv/edit:newPage", page="kv/flat/?new=1", steps=NEW_SECRET, becomes={"key": "mine"}),
     "edit a secret": change(
         DATA, THEIRS, {}, {"data": {"key": "older"}}, made_in="engines/kv/edit:editPage", given=ONE_VERSION, page="kv/secret/$name", steps=EDIT_SECRET,
-        says="Hand over once", warns="version 2 since you started editing\n\nSaving yours would make these changes to theirs:\n\nkey\n− theirs\n+ older", overrule="Save mine as version 3"),
+        says="Hand over once", warns="version 2 since you started editing\n\nSaving yours would make these changes to theirs:\n\nShow the values of key", overrule="Save mine as version 3"),
     "edit a secret without versions": change(
         FLAT, {"key": "theirs"}, {}, {"key": "older"}, made_in="engines/kv/edit:editPage", given=[put(FLAT, key="old")], page="kv/flat/$name", steps=EDIT_SECRET,
-        says="Hand over once", warns="− theirs\n+ older"),
+        says="Hand over once", warns="Show the values of key"),
     "delete a secret": deletion(DATA, "version 1 of secret/$name", THEIRS, made_in="engines/kv:deletion", given=ONE_VERSION, page="kv/secret/$name", says="Version 1 was deleted"),
     "delete a secret without versions": deletion(
         FLAT, "flat/$name", {"key": "theirs"}, made_in="engines/kv:deletion", given=[put(FLAT, key="old")], page="kv/flat/$name", says="There is no secret here"),

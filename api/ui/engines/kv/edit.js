@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Forms to create a secret or edit the displayed one. A secret is always written whole.
+// Forms to create a secret or edit the displayed one. A secret is always written whole, with a colleague's changes to other keys.
 import {changedFields} from "../../base/difference.js";
 import {go, h, link} from "../../base/dom.js";
 import {createForm, editForm, form} from "../../base/form.js";
@@ -23,10 +23,25 @@ const content = ({current, data}) => [current, data];
 /** Matches a secret's events, whose paths have data/, metadata/, destroy/ and so on between the mount and the name. */
 const eventsOf = (store, path) => ({types: "kv*", concerns: at => at.startsWith(store.mount) && at.endsWith(`/${path}`), content});
 
-/** Values that are stored already are no conflict: they are usually the user's own, from a save whose response was lost. */
-function clash({what, before, theirs, values}) {
-  if (isSame(content(before ?? {}), content(theirs)) || isSame(theirs.data, values.data)) return null;
-  const difference = changedFields(theirs.data ?? {}, values.data);
+const entryOf = (data, key) => (Object.hasOwn(data, key) ? [data[key]] : []); // tells a missing key from a null
+
+const changedKeys = (before, after) => Object.keys({...before, ...after}).filter(key => !isSame(entryOf(before, key), entryOf(after, key)));
+
+/** Applies the changes that the user has made since `start` to the stored values. If either was deleted, the user's values count alone. */
+function merged(start, data, theirs) {
+  if (!start?.data || !theirs?.data) return data;
+  const mine = new Set(changedKeys(start.data, data));
+  return Object.fromEntries(Object.keys({...data, ...theirs.data}).flatMap(key => entryOf(mine.has(key) ? data : theirs.data, key).map(value => [key, value])));
+}
+
+/** The keys in which `data` would undo a colleague's change. Values that are stored already are usually the user's own, from a save whose response was lost. */
+const contestedKeys = (before, theirs, data) => [...new Set(changedKeys(theirs, data)).intersection(new Set(changedKeys(before, theirs)))];
+
+function clash({what, before, theirs}, data) {
+  if (isSame(content(before ?? {}), content(theirs))) return null;
+  const keys = before?.data && theirs.data ? contestedKeys(before.data, theirs.data, data) : changedKeys(theirs.data ?? {}, data);
+  if (keys.length === 0) return null;
+  const difference = h("details", null, h("summary", null, `Show the values of ${changedKeys(theirs.data ?? {}, data).join(", ")}`), changedFields(theirs.data ?? {}, data));
   if (theirs.current === before?.current || !theirs.current) return {title: `Somebody else has changed ${what} since you started editing`, difference};
   return {title: `Somebody else has saved version ${theirs.current} since you started editing`, verb: `Save mine as version ${theirs.current + 1}`, difference};
 }
@@ -46,8 +61,9 @@ export async function editPage(store, path, secret) {
   return [
     head(`Edit ${title}`, {trail: [...above, [title, page]],
       about: secret.version > 0 && `${origin}${isLatest ? "" : `, and the latest is ${record?.current}`}. Saving creates a new version.`}),
-    editForm({what: `the secret ${store.mount}${path}`, record, fields: [editor(secret.data ?? {})], cancel: page, clash, savesUnchanged: true, events: eventsOf(store, path),
-      load: () => latest(store, path), save: (_, theirs, {data}) => save(store, path, data, theirs, record), done: () => go(page)}),
+    editForm({what: `the secret ${store.mount}${path}`, record, fields: [editor(secret.data ?? {})], cancel: page, savesUnchanged: true, events: eventsOf(store, path),
+      load: () => latest(store, path), clash: state => clash(state, merged(record, state.values.data, state.theirs)),
+      save: (_, theirs, {data}) => save(store, path, merged(record, data, theirs), theirs, record), done: () => go(page)}),
   ];
 }
 

@@ -41,7 +41,7 @@ async function pastedToken({accessor}) {
 function collectedView(request, answer, page) {
   const isRead = READING.includes(request.request_operation);
   return [notice(isRead ? "warn" : "", h("p", null, h("strong", null, "The request was executed."), answer && " Its answer is shown only once: copy what you need now.")),
-    answer && panel(null, unwrappedView(answer)), page && h("div", {className: "actions"}, action("Back to where you asked", `/ui/${page}`))];
+    answer && panel(null, unwrappedView(answer, `the response of ${request.request_path}`)), page && h("div", {className: "actions"}, action("Back to where you asked", `/ui/${page}`))];
 }
 
 /** An approval is used up even if the request then fails. If the response was lost, the request may have succeeded. */

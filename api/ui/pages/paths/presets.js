@@ -96,6 +96,19 @@ const ENFORCEMENT = {
   },
 };
 
+const DEFAULT_VERSIONS = 10;
+
+/** A lower limit takes effect only with a later save of a secret, whose author knows nothing of it. */
+const KV_LIMITS = {
+  async prepare(changes, stored) {
+    const limit = Number(changes.max_versions) || DEFAULT_VERSIONS;
+    const present = stored?.versions ? Object.keys(stored.versions).length : stored?.max_versions || DEFAULT_VERSIONS;
+    if (stored && "max_versions" in changes && limit < present)
+      await sure("Keep fewer versions?", {about: "When a secret is next saved, its versions beyond this limit are destroyed. That cannot be undone.", verb: "Keep fewer"});
+    return changes;
+  },
+};
+
 /** Keyed by "kind path". */
 export const PRESETS = {
   "auth/jwt /role/{name}": JWT_ROLE,
@@ -110,6 +123,8 @@ export const PRESETS = {
   "identity /group/id/{id}": GROUP,
   "identity /mfa/login-enforcement/{name}": ENFORCEMENT,
   "identity /oidc/provider/{name}": OWN_PROVIDER,
+  "kv /config": KV_LIMITS,
+  "kv /metadata/{path}": KV_LIMITS,
   "pki /roles/{name}": PKI_ROLE,
   "ssh /roles/{role}": SSH_ROLE,
   "sys /auth/{path}/tune": METHOD_TUNING,
