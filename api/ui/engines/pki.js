@@ -10,6 +10,7 @@ import {ifAllowed, may} from "../base/rights.js";
 import {namesPanel, placeOf} from "../pages/paths/place.js";
 import {certificatePage, detailsOf, issuedView} from "./pki/certificate.js";
 import {certificateList} from "./pki/list.js";
+import {checkValidity} from "./pki/validity.js";
 
 const isAddress = name => /^[\d.]+$|:/.test(name);
 
@@ -33,6 +34,7 @@ const rolesPanel = async mount => await may([`read ${mount}roles/*`, `write ${mo
 
 /** Checks for an issuer first, because the server would add a second root next to one that a colleague has just created. */
 async function createRoot(mount, {external_key_ref: key, ...values}) {
+  await checkValidity(values, {mount});
   if ((await names(`${mount}issuers`)).length > 0) throw new Error(`Somebody else has created an authority in ${mount} meanwhile. Nothing was changed: reload the page.`);
   await write(`${mount}root/generate/${key ? "kms" : "internal"}`, {...values, ...(key && {external_key_ref: key})});
   again();

@@ -80,6 +80,7 @@ async function requestForm(verb, place) {
   const lists = operation.parameters?.find(one => one.name === "list"), loss = lossOf(place, verb);
   const send = async (values, query) => {
     const [typed, given] = split(values), all = {...names, ...typed}, path = pathIn(mount, at, all);
+    await place.preset.check?.(given, place);
     if (verb === "delete") await confirmDeletion(place, path);
     else if (loss) await confirmed(`Send this to ${path}?`, "Send", loss, path);
     const answer = await ask(verb.toUpperCase(), path, operation.requestBody ? {body: given} : {query: {...given, ...query}});

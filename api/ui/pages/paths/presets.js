@@ -10,6 +10,7 @@
 // - folded: the same overrides for fields that stay folded.
 // - connect(inputs, place): links the inputs of a new record, given by name. Those of the path are named like "path:name".
 // - prepare(changes, stored): returns the request's body, or throws. It must not add a value that the form does not show.
+// - check(body, place): for an operation that stores no record. It throws if the request should not be sent.
 // - send(write, body, stored): for a record that takes several requests. write(body) sends the operation's own.
 // - what(place): the record's name in a sentence. creation: options of createForm(), for a path that creates records but cannot be read.
 // - title, about, deletion, caveat: texts for the page's head, the question before deleting, and the message after a change.
@@ -18,6 +19,7 @@ import {dataAt} from "../../base/api.js";
 import {h} from "../../base/dom.js";
 import {suggester} from "../../base/inputs.js";
 import {notice, sure} from "../../base/parts.js";
+import {checkValidity} from "../../engines/pki/validity.js";
 import {SCHEDULE} from "../snapshots/schedule.js";
 import {AWS_ACCOUNT, AWS_ROLE} from "./presets/aws.js";
 import {CONNECTION, DATABASE_ROLE} from "./presets/database.js";
@@ -42,6 +44,8 @@ function checkDomains(role) {
     throw new Error(`${starred} would match no name. Enter the domain without "*" and allow its subdomains, or allow glob domains under "More settings".`);
   if (!allows(role, ...DOMAIN_RULES)) throw new Error("This role would refuse every name in its domains. Allow their subdomains, or the domains themselves.");
 }
+
+const CA_CERTIFICATE = {check: checkValidity};
 
 const PKI_ROLE = {
   fields: {allowed_domains: {}, allow_subdomains: {initial: true}, allow_bare_domains: {}, key_type: {}, key_bits: {}, ttl: {}, max_ttl: {}},
@@ -125,7 +129,12 @@ export const PRESETS = {
   "identity /oidc/provider/{name}": OWN_PROVIDER,
   "kv /config": KV_LIMITS,
   "kv /metadata/{path}": KV_LIMITS,
+  "pki /issuer/{issuer_ref}/sign-intermediate": CA_CERTIFICATE,
+  "pki /issuers/generate/root/{exported}": CA_CERTIFICATE,
   "pki /roles/{name}": PKI_ROLE,
+  "pki /root/generate/{exported}": CA_CERTIFICATE,
+  "pki /root/rotate/{exported}": CA_CERTIFICATE,
+  "pki /root/sign-intermediate": CA_CERTIFICATE,
   "ssh /roles/{role}": SSH_ROLE,
   "sys /auth/{path}/tune": METHOD_TUNING,
   "sys /mounts/auth/{path}/tune": METHOD_TUNING,
