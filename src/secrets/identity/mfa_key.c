@@ -1,11 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* mfa_key.c — what an entity's app computes its codes with: shown once, to himself or to who sets it up for him. */
+#include <string.h>
+
 #include "base/json.h"
+#include "core/engine/warning_header.h"
 #include "core/records/identity/holder.h"
+#include "core/records/identity/person.h"
 #include "core/records/token/token.h"
 #include "core/engine/totp/totp.h"
 #include "secrets/identity/mfa_private.h"
 #include "core/records/namespace/namespace_former.h"
+
+#define LABEL_MAX 64 /* a longer label may not fit the QR code */
 
 static int find_keys(struct request *req, const char *entity_id, const char **ret_entity_id, json_t **ret_keys)
 {
@@ -42,9 +48,17 @@ static const char *pending_name(struct request *req, const json_t *method)
     return arena_printf(&req->arena, "pending/%s", json_str(method, "id", ""));
 }
 
+/* The account that the app shows. Clients of Vault expect the ID. In a key's URL, a colon ends the issuer. */
+static const char *label_of(struct request *req, const char *entity_id)
+{
+    const char *name = request_prefers_body(req) ? person_name(req, entity_id) : NULL;
+    return name != NULL && strlen(name) <= LABEL_MAX && strchr(name, ':') == NULL ? name : entity_id;
+}
+
 static int add_key(struct request *req, const char *entity_id, const json_t *method, bool is_pending, json_t *keys)
 {
-    json_t *key = json_pack("{s:s, s:O, s:O, s:O, s:O, s:O, s:[]}", "account_name", entity_id, "issuer",
+    const char *label = label_of(req, entity_id);
+    json_t *key = json_pack("{s:s, s:O, s:O, s:O, s:O, s:O, s:[]}", "account_name", label, "issuer",
                             json_object_get(method, "issuer"), "period", json_object_get(method, "period"), "algorithm",
                             json_object_get(method, "algorithm"), "digits", json_object_get(method, "digits"), "skew",
                             json_object_get(method, "skew"), "spent");

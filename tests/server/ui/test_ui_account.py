@@ -111,3 +111,71 @@ def test_only_who_may_enrol_somebody_learns_whether_they_have_a_key(team: Client
     team.within(team.namespace, ann["client_token"]).read("identity/mfa/keys", entity_id=bob["entity_id"]).refused(403)
     team.within(team.namespace, bob["client_token"]).read("identity/mfa/keys").refused(403)
     team.read("identity/mfa/keys").refused(400)
+
+
+def folds(browser: Browser) -> list[str]:
+    return [one.text for one in browser.driver.find_elements("css selector", ".tray > details > summary")]
+
+
+def test_a_key_that_an_administrator_enrols_stays_until_it_is_done_with(site: Node, browser: Browser, team: Client) -> None:
+    login(team, "bob").ok(200)
+    enter(site, browser, team, "admin", "#/people/user/staff/bob")
+    app = scan_key(browser)
+    visit(browser, "#/people/")
+    assert folds(browser) == ["Not saved yet, and shown only once: the authenticator key of bob"]
+    browser.press(folds(browser)[0])
+    assert app.key[0] in browser.text()
+    browser.press("Done")
+    assert folds(browser) == []
+
+
+def test_an_own_key_can_be_confirmed_on_a_later_page(site: Node, browser: Browser, team: Client) -> None:
+    enter(site, browser, team, "ann", "#/account/")
+    app = scan_key(browser)
+    visit(browser, "#/secrets/")
+    assert folds(browser) == ["Not saved yet, and shown only once: your authenticator key"]
+    browser.press(folds(browser)[0])
+    browser.fill(code=app.code())
+    browser.press("Confirm")
+    browser.sees("Your authenticator is enrolled")
+    visit(browser, "#/account/")
+    assert folds(browser) == [] and "Example (phone) enrolled" in browser.text()
+
+
+def test_a_key_that_was_replaced_reset_or_cancelled_is_not_kept(site: Node, browser: Browser, team: Client) -> None:
+    login(team, "bob").ok(200)
+    enter(site, browser, team, "admin", "#/account/")
+    scan_key(browser)
+    visit(browser, "#/account/")
+    assert len(folds(browser)) == 1
+    scan_key(browser)
+    assert folds(browser) == []
+    browser.press("Cancel")
+    visit(browser, "#/people/user/staff/bob")
+    scan_key(browser)
+    visit(browser, "#/people/user/staff/bob")
+    assert len(folds(browser)) == 1
+    browser.press("Reset")
+    browser.confirm("Reset", "Reset the authenticator")
+    browser.sees("not enrolled")
+    assert folds(browser) == []
+
+
+def test_the_app_shows_the_name_of_the_person(site: Node, browser: Browser, team: Client) -> None:
+    enter(site, browser, team, "ann", "#/account/")
+    scan_key(browser)
+    assert "otpauth://totp/Example:ann?" in browser.text()
+
+
+@pytest.mark.parametrize(("name", "prefer"), [("ann", "return=minimal"), ("a:b", "return=representation"), ("a" * 65, "return=representation")])
+def test_the_label_is_the_id_unless_a_name_is_asked_for_and_fits(team: Client, method: str, name: str, prefer: str) -> None:
+    entity = team.write("identity/entity", name=name).ok(200).data["id"]
+    made = team.request("POST", "identity/mfa/method/totp/admin-generate", body={"method_id": method, "entity_id": entity}, headers={"Prefer": prefer})
+    assert made.ok(200).data["url"].startswith(f"otpauth://totp/Example:{entity}?")
+
+
+def test_the_page_of_a_newcomer_says_when_they_can_be_enrolled(site: Node, browser: Browser, team: Client) -> None:
+    enter(site, browser, team, "admin", "#/people/user/staff/bob")
+    assert "add them to groups and enrol their authenticator" in browser.text()
+    visit(browser, "#/people/group/")
+    assert "People are listed after their first login" in browser.text()

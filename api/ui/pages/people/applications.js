@@ -4,6 +4,7 @@ import {read, write} from "../../base/api.js";
 import {h, link} from "../../base/dom.js";
 import {hiddenValues} from "../../base/hidden.js";
 import {filtered, longTable} from "../../base/list.js";
+import {replaceResult, shownOnce} from "../../base/once.js";
 import {action, button, empty, incomplete, panel, problem} from "../../base/parts.js";
 import {may} from "../../base/rights.js";
 import {namesAt, ROLES} from "./methods.js";
@@ -13,7 +14,8 @@ function row({name, path, type}, shown) {
   const [directory, parameter] = ROLES[type], at = `auth/${path}${directory}/${name}`;
   const issue = async () => {
     const [role, secret] = [await read(`${at}/role-id`), await write(`${at}/secret-id`)];
-    shown.replaceChildren(panel(`Credentials for ${name}`, hiddenValues({role_id: role.data.role_id, secret_id: secret.data.secret_id}), h("p", null, EARLIER_STAY_VALID)));
+    const values = hiddenValues({role_id: role.data.role_id, secret_id: secret.data.secret_id});
+    replaceResult(shown, shownOnce(`the secret ID of ${name}`, panel(`Credentials for ${name}`, values, h("p", null, EARLIER_STAY_VALID))));
     shown.scrollIntoView({block: "nearest"});
   };
   const settings = type === "approle" ? link("people", `application/${path}${name}`) : link("paths", `auth/${path}`, {at: `/${directory}/{${parameter}}`, [parameter]: name});

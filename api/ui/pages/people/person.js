@@ -38,6 +38,9 @@ async function policiesPanel(title, field, {path, record, ...options}) {
   return ifAllowed(`update ${path}`, h("details", {className: "panel"}, h("summary", null, title), editForm({path, record, fields, className: "", canRecreate: false, ...options})));
 }
 
+const NEWCOMER = "Has not logged in yet. After their first login, you can add them to groups and enrol their authenticator. "
+  + "If the login asks for a code, it is enough that they enter their password.";
+
 /** The page of a user such as "userpass/ann". If the user has an entity, shows the entity's page, which has more information. */
 export async function userPage(place) {
   const [, path, name] = /^(.*\/)([^/]+)$/.exec(place), at = `auth/${path}users/${name}`;
@@ -47,7 +50,7 @@ export async function userPage(place) {
   if (entity) return entityPage(entity.id);
   const mount = mounts.find(one => one.path === path), user = {name, path, mount_type: mount?.type, mount_accessor: mount?.accessor}, isLdap = user.mount_type === "ldap";
   return [
-    head(name, {trail: TRAIL, about: !refused && "Has not logged in yet.", actions: userActions(user, () => go(link("people")))}),
+    head(name, {trail: TRAIL, about: !refused && NEWCOMER, actions: userActions(user, () => go(link("people")))}),
     await lockoutNotices([user]),
     grantsPanel([await loginSource(user), {policies: [], gap: refused && "You may not list entities, so their groups are not known."}]),
     await policiesPanel("Change the policies of this login", isLdap ? "policies" : "token_policies", {what: `the user ${name}`, path: at, record,
@@ -89,6 +92,6 @@ export async function entityPage(id) {
     await policiesPanel("Change the directly assigned policies", "policies", {what: `the policies of ${nameOf(entity)}`, path, record: entity, load: () => entityWithId(id)}),
     groups.length > 0 && panel("Groups", groups.map(group => [h("a", {href: group.href}, group.through), " ", isInherited(group) && badge("through another group"), h("br")])),
     loginsPanel(aliases, logins),
-    await authenticatorsPanel(id),
+    await authenticatorsPanel(id, nameOf(entity)),
   ];
 }

@@ -19,7 +19,7 @@ const COMMON = {
     type: {label: "Its members are", initial: "internal", options: [["internal", "Chosen here"], ["external", "Those of a group at a provider or directory"]], description: ""},
     alias_mount_accessor: ofAlias({label: "Login method"}),
     alias_name: ofAlias({label: "Name of the group there", description: 'Members join at their next login. For single sign-on, set "Claim with their groups" in the role.'}),
-    member_entity_ids: ofMembers({description: ""}), policies: {description: ""},
+    member_entity_ids: ofMembers({description: "People are listed after their first login."}), policies: {description: ""},
   },
   folded: {member_group_ids: ofMembers({label: "Member groups"})},
 };
