@@ -93,6 +93,7 @@ def test_the_menu_and_a_finding_lead_there_only_if_the_list_may_be_read(site: No
     watching = {"sys/storage/raft/autopilot/state": "read", "pki/issuer/*": "read"}
     log_in(site, tab, token_with(site, "watcher", rules(watching)))
     wait_for("the finding is shown", lambda: visit(tab, "#/cluster") or "A CA will stop issuing" in tab.text())
+    assert "A CA will stop issuing on" not in tab.text()  # a node's ID would read like a date
     assert not re.search("View what expires|Expiring", tab.driver.find_element("css selector", "body").text)
     log_in(site, tab, token_with(site, "lister", rules({**watching, "sys/expiring": "read"})), "#/cluster")
     tab.press("View what expires")

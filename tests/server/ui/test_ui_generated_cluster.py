@@ -112,7 +112,7 @@ def test_the_administrator_sets_up_mfa_and_logs_in_with_a_code(generated: Node, 
     administrator.fill(issuer="Example", method_name="phone")
     press_all(administrator, "Create", "New enforcement")
     administrator.fill(name="people")
-    administrator.sees("admin (userpass/)")
+    administrator.driver.find_element("xpath", "//main//label[normalize-space()='admin']")
     for label in ("Example (phone)", "userpass/"):
         administrator.fill_labelled(label, " ")
     administrator.press("Create")

@@ -128,7 +128,7 @@ def test_somebody_new_can_log_in_and_one_sees_what_they_may_do_and_through_what(
     visit(inside, "#/people/groups")
     inside.press("New group")
     inside.fill(name="platform")
-    inside.fill_labelled("eve (userpass/)", " ")
+    inside.fill_labelled("eve", " ")
     inside.fill_labelled("writers", " ")
     inside.press("Save")
     inside.press("Delete")
@@ -156,7 +156,7 @@ def test_a_ca_is_created_with_a_key_in_kms(site: Node, inside: Browser, tmp_path
     request.addfinalizer(kms.close)
     ca = Ca(site.root, "audited").grant(kms.config, kms.new_key())
     visit(inside, "#/pki/audited/")
-    inside.fill(common_name="Example Root", external_key_ref="audited:other")
+    inside.fill(common_name="Example Root", ttl="720h", external_key_ref="audited:other")
     inside.press("Create a root certificate")
     inside.sees("does not exist")
     inside.fill(external_key_ref=ca.ref)
@@ -167,7 +167,7 @@ def test_a_ca_is_created_with_a_key_in_kms(site: Node, inside: Browser, tmp_path
 
 
 def test_a_certificate_is_issued_looked_at_and_revoked(site, inside):
-    site.root.write("sys/mounts/certificates", type="pki").ok()
+    site.root.write("sys/mounts/certificates", type="pki", config={"max_lease_ttl": "87600h"}).ok()
     visit(inside, "#/pki/certificates/")
     inside.fill(common_name="Example Root")
     inside.press("Create a root certificate")

@@ -52,6 +52,9 @@ const LINKS = {
   no_audit_device: () => [action("Enable one", link("audit", "", {new: 1}))],
 };
 
+/** These kinds are about stored data, not about the node that reports them. */
+const OF_RECORDS = ["snapshot_failing", "revocation_failing", "quarantine", "issuer_expiring", "login_trust_expiring", "policy_expiring", "expiry_unknown"];
+
 const fromServer = (finding, place = "") => [`${finding.title ?? finding.kind}${place}`, finding.message, ...LINKS[finding.kind]?.(finding) ?? []];
 
 /** Returns the details of a quarantine, if there is one and the token may read them. */
@@ -63,7 +66,7 @@ export const findingsList = findings => h("ul", {className: "findings"}, finding
 export function findingsView({findings: ofNodes = [], cluster_findings: ofCluster}, quarantine, sites) {
   const findings = [
     ...quarantine ? [aboutRestore(quarantine)] : [], // with its choices, instead of the server's finding
-    ...ofNodes.filter(({kind}) => !(quarantine && kind === "quarantine")).map(finding => fromServer(finding, ` on ${finding.node_id}`)),
+    ...ofNodes.filter(({kind}) => !(quarantine && kind === "quarantine")).map(finding => fromServer(finding, OF_RECORDS.includes(finding.kind) ? "" : ` on ${finding.node_id}`)),
     ...aboutSecondaries(sites),
     ...(ofCluster ?? []).map(finding => fromServer(finding)),
   ].filter(Boolean);

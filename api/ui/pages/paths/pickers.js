@@ -1,18 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 // Pickers for fields that refer to other records. They offer the records that exist.
 import {described, names, orElse, read} from "../../base/api.js";
-import {allEntities, methodsOf, nameOf} from "../people/methods.js";
+import {allEntities, nameOf} from "../people/methods.js";
 
 const policies = async () => (await names("sys/policies/acl")).filter(name => name !== "root");
 
 const byLabel = ([, a], [, b]) => a.localeCompare(b);
 
-const groups = async () => Object.entries(await described("identity/group/id")).map(([id, {name}]) => [id, name]).sort(byLabel);
+/** A group cannot be its own member. */
+const groups = async ({record}) => Object.entries(await described("identity/group/id")).filter(([id]) => id !== record?.id).map(([id, {name}]) => [id, name]).sort(byLabel);
 
 async function entities() {
   const {entities: all, refused} = await allEntities();
   if (refused) throw refused;
-  const labelOf = entity => (entity.aliases.length > 0 ? `${nameOf(entity)} (${methodsOf(entity)})` : nameOf(entity)); // several entities may share a name
+  const namesakes = Map.groupBy(all, nameOf);
+  const labelOf = entity => (namesakes.get(nameOf(entity)).length > 1 ? `${nameOf(entity)}, ${entity.name}` : nameOf(entity));
   return all.map(entity => [entity.id, labelOf(entity)]).sort(byLabel);
 }
 
@@ -31,14 +33,14 @@ const SOURCES = [
   [/^identity (auth_method_accessors|alias_mount_accessor)$/, loginMethods],
   [/^identity mfa_method_ids$/, mfaMethods],
   [/^identity assignments$/, () => names("identity/oidc/assignment")],
-  [/^database db_name$/, mount => names(`${mount}config`)],
+  [/^database db_name$/, ({mount}) => names(`${mount}config`)],
 ];
 
 /**
  * Returns a field's options as [[value, text]] or [value]. Returns undefined if the field has no picker or the token may not list
  * the records; the user then types the value.
  */
-export async function existing({mount, kind}, name) {
-  const load = SOURCES.find(([pattern]) => pattern.test(`${kind} ${name}`))?.[1];
-  return load && await orElse(undefined, load(mount));
+export async function existing(place, name) {
+  const load = SOURCES.find(([pattern]) => pattern.test(`${place.kind} ${name}`))?.[1];
+  return load && await orElse(undefined, load(place));
 }

@@ -16,12 +16,15 @@ export const nameOf = ({type, name, person_name: person}) => (type !== "role" &&
 
 export const notCovered = ({unknown}) => h("details", null, h("summary", null, "What this does not cover"), h("ul", null, unknown.map(text => h("li", null, text))));
 
+/** Whether a token's or user's name, such as "userpass-bob" or "auth/userpass/users/bob", already ends in that of its person. */
+const repeatsPerson = ({name, person_name: person}) => ["-", "/"].some(mark => name?.endsWith(mark + person.split(" (")[0]));
+
 function row(principal) {
   const {type, id, rule, condition, approval, second_path: second, policies = [], namespace: home} = principal;
   const isHere = home === undefined || home.slice(0, -1) === namespace();
   const linked = (text, href) => (isHere ? h("a", {href}, text) : text);
   const name = ["entity", "group"].includes(type) ? linked(nameOf(principal), link("people", `${type}/${id}`)) : nameOf(principal);
-  const detail = type === "token" ? principal.person_name && principal.name : type === "role" && principal.person_name;
+  const detail = principal.person_name && !repeatsPerson(principal) && {token: principal.name, role: principal.person_name}[type];
   return [[name, detail && [" ", h("small", null, detail)], !isHere && [" ", badge(`in ${home || "the root namespace"}`)]], badge(type), type === "token" && h("code", null, id),
     policies.map((policy, n) => [n > 0 && ", ", linked(policy, link("policies", policy))]), rule && [h("code", null, rule), condition && [" ", badge(CONDITIONS[condition], "warn")],
       second && [" ", badge(`by ${second.operation} on ${second.path}`, "wraps")],

@@ -29,7 +29,7 @@ const KINDS = {
 const SAFETY = ["Encrypted, with a verified certificate", "Encrypted, without verifying the certificate", "Not encrypted"];
 const RIGHTS = [["SELECT", "Read all tables"], ["SELECT, INSERT, UPDATE, DELETE", "Read and change all tables"]];
 
-const kindOf = plugin => KINDS[plugin?.replace(/^mysql-\w+-database/, "mysql-database")];
+const kindOf = plugin => KINDS[plugin?.replace(/^(mysql-\w+|mariadb)-database/, "mysql-database")];
 const isKnown = ({plugin_name: plugin}) => Boolean(kindOf(plugin));
 
 /** The built-in kinds, then the installed plugins. A user who may not list those types the name. */
