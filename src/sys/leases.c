@@ -6,6 +6,7 @@
 
 #include "base/json.h"
 #include "core/context/core.h"
+#include "core/records/approval/approval.h"
 #include "core/records/identity/origin.h"
 #include "core/records/identity/person.h"
 #include "core/records/lease/lease.h"
@@ -83,13 +84,13 @@ static struct token *token_of(struct request *req, const char *id)
     return find_token(req, id, &token) == OK ? token : NULL;
 }
 
-/* Who has it, in a token's own terms. Vault does not tell. */
+/* Who has it, in a token's own terms. Vault does not tell. An approval's token has its requester only in its path. */
 static void add_holder(struct request *req, json_t *data, const struct token *token)
 {
     json_object_set_new(data, "display_name", json_string(token->display_name));
     json_object_set_new(data, "entity_id", json_string(token->entity_id));
     json_object_set(data, "meta", token->meta != NULL ? token->meta : json_null());
-    person_add_name(req, token->entity_id, data);
+    person_add_name(req, approval_is_token(token) ? token->path + strlen(APPROVAL_TOKEN_DIR) : token->entity_id, data);
 }
 
 /* Whether the caller has the token with that hash, or is of the same entity. */

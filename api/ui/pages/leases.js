@@ -18,6 +18,7 @@ const CHECKED_MAX = 20000; // leases that the overview reads, beyond its samples
 const TYPING_MS = 200;
 
 const isLogin = prefix => prefix.startsWith("auth/");
+const isApproval = prefix => prefix.startsWith("sys/control-group/pending/");
 
 /** Returns the name of whoever logged in, plus the role, which applications usually have. */
 function holderOf({display_name: login = "", person_name: name = login, meta}) {
@@ -28,6 +29,7 @@ function holderOf({display_name: login = "", person_name: name = login, meta}) {
 /** "auth/userpass/login/ann/" → "Logins of ann"; "database/creds/shop/" → "Credentials for shop" */
 function purpose({path, role: given}) {
   const steps = path.split("/").filter(Boolean), role = given !== ANY_ROLE && given;
+  if (isApproval(path)) return "Requests for approval";
   if (!isLogin(path)) return `Credentials for ${steps.at(-1)}`;
   if (steps[1] === "token") return role || steps.length > 3 ? `Tokens of the role ${role || steps.at(-1)}` : "Tokens created directly";
   return role ? `Logins with the role ${role}` : steps.length > 3 ? `Logins of ${steps.at(-1)}` : "Logins";
@@ -87,7 +89,8 @@ async function revokeEach(leases) {
 
 const LOGIN_CONSEQUENCE = "Tokens and credentials that were created with them stop working, too, except credentials that are marked "
   + "\"outlives its login\". To end those as well, revoke their holder under People.";
-const consequence = prefix => (isLogin(prefix) ? LOGIN_CONSEQUENCE : REVOKING);
+const APPROVAL_CONSEQUENCE = "A revoked request can no longer be approved or collected.";
+const consequence = prefix => (isLogin(prefix) ? LOGIN_CONSEQUENCE : isApproval(prefix) ? APPROVAL_CONSEQUENCE : REVOKING);
 
 /**
  * All credentials of a role are revoked by prefix in one request. Logins are revoked one by one, because several roles share a

@@ -55,11 +55,11 @@ export default function tracePage() {
     results.replaceChildren();
     const found = await search(cursor => write("sys/leases/find", {value, cursor}));
     const panels = found.credentials.length > 0 ? found.credentials.map(result) : await revokedCertificates(value.trim());
-    results.append(h("div", null, unreadNotice(found), panels.length > 0 ? panels : empty(NONE)));
+    if (input.value === value) results.replaceChildren(h("div", null, unreadNotice(found), panels.length > 0 ? panels : empty(NONE)));
   };
   return [
     head("Trace a key", {about: "Find out who holds a credential, and revoke it."}),
-    h("form", {className: "panel"}, field("Credential", input, "An access key ID, an IAM or database user, a certificate's serial number, a lease ID, a token, a secret ID or an accessor."),
+    h("form", {className: "panel", oninput: () => results.replaceChildren()}, field("Credential", input, "An access key ID, an IAM or database user, a certificate's serial number, a lease ID, a token, a secret ID or an accessor."),
       h("div", {className: "actions"}, button("Trace", find, {kind: "main"}))),
     results,
   ];

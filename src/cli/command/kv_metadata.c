@@ -65,6 +65,8 @@ static int metadata_get(struct cli *cli)
     int code = find_metadata(cli, &path);
     if (code)
         return code;
+    if (cli->format == FORMAT_TABLE && output_wanted_field(cli) == NULL)
+        api_set_header(cli, "Prefer", "return=representation"); /* for person_name */
     if (api_read(cli, path, NULL, &secret))
         return cli_fail(cli, "Error reading %s", path);
     if (secret == NULL)

@@ -113,13 +113,33 @@ static void print_explanation(struct cli *cli, const json_t *data)
     output_table(&table);
 }
 
+/* Returns the only entity that is shown as "CLAIM (login)", or NULL. */
+static json_t *only_shown_with(struct cli *cli, const char *claim, json_t *entities)
+{
+    const char *start = cli_printf(cli, "%s (", claim), *id;
+    json_t *entity, *found = NULL;
+    json_object_foreach(entities, id, entity) {
+        if (strncasecmp(json_str(entity, "person_name", ""), start, strlen(start)) != 0)
+            continue;
+        if (found != NULL)
+            return NULL;
+        found = entity;
+    }
+    return found;
+}
+
+/* People may choose their claims, so whoever is found by one is named in full. */
 static int add_entity_by_login(struct cli *cli, const char *name, json_t *body)
 {
     json_t *found, *entity = NULL;
     bool is_missing = cli->status == 404;
     if (entity_lookup(cli, name, NULL, &found) != OK && !(is_missing && cli->status == 403))
         return cli_fail(cli, "Error reading the entity");
-    int code = entity_choose(cli, name, found, &entity);
+    if (json_object_size(json_map_at(found, "entities")) == 0)
+        entity = only_shown_with(cli, name, json_map_at(found, "related"));
+    if (entity != NULL)
+        fprintf(stderr, "For %s:\n", printable_line(cli, json_str(entity, "person_name", "")));
+    int code = entity != NULL ? EXIT_OK : entity_choose(cli, name, found, &entity);
     json_object_set(body, "entity_id", json_object_get(entity, "entity_id"));
     return code;
 }
@@ -197,6 +217,8 @@ static const char *name_of(struct cli *cli, const json_t *principal)
     const char *namespace = json_str(principal, "namespace", "");
     if (json_str_is(principal, "type", "entity"))
         name = json_str(principal, "person_name", name);
+    else if (json_str(principal, "person_name", NULL) != NULL)
+        name = cli_printf(cli, "%s of %s", name, json_str(principal, "person_name", ""));
     if (*logins != '\0' && strchr(name, '(') == NULL)
         name = cli_printf(cli, "%s (%s)", name, logins);
     return *namespace != '\0' ? cli_printf(cli, "%s in %s", name, namespace) : name;

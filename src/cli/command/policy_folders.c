@@ -127,7 +127,10 @@ static const char *with(struct cli *cli, const char *text, const char *before, c
 
 static void add_table_row(struct cli *cli, struct table *table, const char *const cells[COLUMNS])
 {
-    const char *who = with(cli, cli_printf(cli, "%s %s", cells[TYPE], cells[NAME]), " (", cells[LOGINS], ")");
+    const char *name = strcmp(cells[TYPE], "entity") == 0 && *cells[ENTITY] != '\0' ? cells[ENTITY] : cells[NAME];
+    const char *who = cli_printf(cli, "%s %s", cells[TYPE], name);
+    if (strchr(name, '(') == NULL)
+        who = with(cli, who, " (", cells[LOGINS], ")");
     if (strcmp(cells[TYPE], "token") == 0)
         who = with(cli, who, " (", cells[ID], ")");
     if (strcmp(cells[TYPE], "entity") != 0)

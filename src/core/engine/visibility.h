@@ -12,5 +12,10 @@
 const char *request_token_namespace_id(const struct request *req);
 /* Whether the caller may learn a name that was stored with this ID. */
 bool request_sees_namespace(struct request *req, const char *id);
+/*
+ * The name by which a person is shown (core/records/identity/person.h), if the caller is that person, or may read or
+ * list its entity; else NULL. The name can hold an email address, which a right to a secret must not reveal.
+ */
+const char *request_person_name(struct request *req, const char *entity_id);
 
 #endif

@@ -28,7 +28,7 @@ coffer_layer(coffer_core_records SOURCES
     oidc/issuer.c oidc/mount_token.c oidc/signing_key.c
     plugin/catalog.c plugin/monitor.c plugin/needs.c plugin/uses.c
     policy/login_denial.c policy/login_policies.c policy/password.c policy/password_store.c
-    policy/entity_logins.c policy/principal.c policy/salvage_lock.c
+    policy/entity_logins.c policy/person_visibility.c policy/principal.c policy/salvage_lock.c
     policy/policy.c policy/policy_acl.c policy/policy_closure.c policy/policy_decide.c policy/policy_describe.c
     policy/policy_beat.c policy/policy_carry.c policy/policy_guards.c policy/policy_names.c policy/policy_place.c
     policy/policy_escape.c policy/policy_events.c policy/policy_match.c policy/policy_parameters.c policy/policy_spelling.c

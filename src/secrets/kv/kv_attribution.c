@@ -71,3 +71,24 @@ json_t *kv_attribution_describe(struct request *req, const char *attribution)
     json_decref(parts);
     return shown;
 }
+
+/* names: entity ID → name or null, so that each of a key's few writers is looked up once. */
+static void add_person_name(struct request *req, json_t *shown, json_t *names)
+{
+    const char *id = json_str(shown, "entity_id", "");
+    if (json_object_get(names, id) == NULL)
+        json_object_set_new(names, id, json_pack("s?", request_person_name(req, id)));
+    if (json_is_string(json_object_get(names, id)))
+        json_object_set(shown, "person_name", json_object_get(names, id));
+}
+
+void kv_attribution_add_names(struct request *req, json_t *versions)
+{
+    json_t *names = json_object(), *version;
+    const char *number;
+    json_object_foreach(versions, number, version) {
+        add_person_name(req, json_map_at(version, "created_by"), names);
+        add_person_name(req, json_map_at(version, "deleted_by"), names);
+    }
+    json_decref(names);
+}

@@ -9,6 +9,7 @@
 #include "core/engine/approved.h"
 #include "core/engine/field.h"
 #include "core/engine/request.h"
+#include "core/engine/warning_header.h"
 #include "secrets/kv/kv_private.h"
 
 /* Of each there may be some kilobytes. */
@@ -43,6 +44,8 @@ int kv_metadata_read(struct request *req)
         return rc;
     json_t *data = describe(&key);
     kv_key_describe_attributions(req, &key, json_object_get(data, "versions"));
+    if (request_prefers_body(req))
+        kv_attribution_add_names(req, json_object_get(data, "versions"));
     reply_data(req, data);
     return OK;
 }

@@ -111,6 +111,8 @@ const char *kv_attribution_of_caller(struct request *req);
 const char *kv_attribution_of_import(struct request *req, const json_t *source);
 /* In Vault's shape; a new reference. JSON's null for NULL, or if the caller may not learn the name. */
 json_t *kv_attribution_describe(struct request *req, const char *attribution);
+/* Adds "person_name" to the attributions of described versions, where the caller may learn it. */
+void kv_attribution_add_names(struct request *req, json_t *versions);
 
 /* ---- Events (kv_event.c) ---- */
 

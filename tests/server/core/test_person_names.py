@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """The one name of a person, which nobody can choose so as to pass for somebody else; and the policies of their logins."""
+import re
+
 import pytest
 
-from lib.approvals import Person
+from lib.approvals import Person, controlled, factor, held
 from lib.node import Node
 from lib.pages import rules
 from lib.people import Logins
@@ -87,3 +89,61 @@ def test_the_command_line_shows_and_takes_the_same_name(server: Node, logins: Lo
     for arguments in ("policy", "holders", f"own-{unique}"), ("lease", "find", ann.client.token):
         assert name in server.cli(*arguments, token=server.keys.root_token).stdout
     assert f"auth/{logins.sso}/role/staff" in server.cli("policy", "explain", f"-entity={name}", "read", "secret/a", token=server.keys.root_token).stdout
+
+
+def test_who_can_names_the_person_of_a_token_and_of_an_entity(server: Node, logins: Logins, unique: str) -> None:
+    server.root.write(f"sys/mounts/{unique}", type="kv").ok()
+    server.root.write(f"sys/policies/acl/{unique}", policy=rules({f"{unique}/a": "read"})).ok()
+    ann = logins.with_claims("d46a", unique, email=f"{unique}@example.com")
+    server.root.write(f"identity/entity/id/{ann.entity_id}", policies=[unique]).ok()
+    for question in ("holders", unique), ("who-can", "read", f"{unique}/a"), ("who-can", f"{unique}/"):
+        shown = server.cli("policy", *question, token=server.keys.root_token).stdout
+        for kind in "entity +", "token .* of ":
+            assert re.search(f"^{kind}{re.escape(name_of(ann))}", shown, re.MULTILINE), shown
+
+
+def test_explain_takes_the_claim_in_a_name_if_only_one_person_is_shown_with_it(server: Node, logins: Logins, unique: str) -> None:
+    def ask(name: str) -> str:
+        done = server.cli("policy", "explain", f"-entity={name}", "read", "secret/a", token=server.keys.root_token)
+        return done.stdout + done.stderr
+
+    server.root.write(f"sys/policies/acl/{unique}", policy=rules({"secret/a": "read"})).ok()
+    email = f"{unique}@example.com"
+    ann = logins.with_claims("d46a", unique, email=email, team=f"team-{unique}")
+    assert "Allowed" in ask(email.upper()) and name_of(ann) in ask(email)
+    assert "No entity named" in ask(f"team-{unique}")
+    other = Logins(server, f"{unique}-2").with_claims("e57b", email=email)
+    assert all(part in ask(email) for part in ("No entity named", ann.entity_id, other.entity_id))
+
+
+def test_a_secrets_writer_is_named_on_request_and_only_to_those_who_may_learn_the_name(server: Node, logins: Logins, unique: str) -> None:
+    def names(reader: Person, headers: dict[str, str]) -> list[str | None]:
+        version = reader.client.request("GET", f"kv-{unique}/metadata/a", headers=headers).ok(200).data["versions"]["1"]
+        return [version[field].get("person_name") for field in ("created_by", "deleted_by")]
+
+    def reader(name: str, policy: str) -> Person:
+        server.root.write(f"sys/policies/acl/{name}-{unique}", policy=policy).ok()
+        return logins.with_password(name, unique, f"{name}-{unique}")
+
+    server.root.write(f"sys/mounts/kv-{unique}", type="kv", options={"version": "2"}).ok()
+    server.root.write(f"sys/policies/acl/{unique}", policy=rules({f"kv-{unique}/*": "create read delete"})).ok()
+    ann = logins.with_claims("d46a", unique, email=f"{unique}@example.com")
+    ann.client.write(f"kv-{unique}/data/a", data={}).ok()
+    ann.client.delete(f"kv-{unique}/data/a").ok()
+    entity = f"identity/entity/id/{ann.entity_id}"
+    for person in ann, reader("reads", rules({entity: "read"})), reader("lists", rules({"identity/entity/id/*": "list"})):
+        assert names(person, WITH_NAMES) == [name_of(ann)] * 2 and names(person, {}) == [None] * 2
+    denied = reader("denied", rules({entity: "read", "identity/entity/name/*": "deny"}))
+    for person in logins.with_password("stranger", unique), reader("asks", controlled(entity)), denied:
+        assert names(person, WITH_NAMES) == [None] * 2
+    assert name_of(ann) in server.cli("kv", "metadata", "get", f"kv-{unique}/a", token=ann.client.token).stdout
+    assert "person_name" not in server.cli("kv", "metadata", "get", "-format=json", f"kv-{unique}/a", token=ann.client.token).stdout
+
+
+def test_the_lease_of_a_pending_approval_names_its_requester(server: Node, logins: Logins, unique: str) -> None:
+    server.root.write(f"sys/policies/acl/{unique}", policy=controlled("sys/mounts", "read", factor(unique))).ok()
+    ann = logins.with_claims("d46a", unique, email=f"{unique}@example.com")
+    held(ann.client.read("sys/mounts"))
+    lease, = server.root.list(f"sys/leases/lookup/sys/control-group/pending/{ann.entity_id}", detailed="true", holders="true").ok(200).data["leases"]
+    assert lease["person_name"] == name_of(ann)
+    assert "person_name" not in logins.with_password("bob").client.write("sys/leases/lookup", lease_id=lease["lease_id"]).ok(200).data

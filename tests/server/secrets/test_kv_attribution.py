@@ -102,7 +102,7 @@ def test_the_command_line_adds_its_rows_below_those_of_a_version(server: Node, u
     env = {"PATH": os.environ["PATH"], "VAULT_ADDR": server.root.address, "VAULT_CACERT": str(server.root.ca_file), "VAULT_TOKEN": server.root.token}
     lines = subprocess.run([server.binary, "kv", "metadata", "get", f"kv/{unique}"], env=env, capture_output=True, text=True, check=True).stdout.splitlines()
     assert [line[:17].strip() for line in lines[-5:]] == ["---", "created_time", "deletion_time", "destroyed", "created_by"]
-    assert json.loads(lines[-1][17:]) == {**user[1], "operation": "create"}
+    assert json.loads(lines[-1][17:]) == {**user[1], "operation": "create", "person_name": "bob"}
 
 
 @pytest.mark.upgrades

@@ -70,6 +70,19 @@ def test_a_person_has_the_same_name_in_approvals_and_on_every_page(site: Node, t
     tab.sees(f"Held by {anns_name}")
 
 
+def test_a_secret_and_a_pending_approval_show_their_persons_name(site: Node, admin: Browser, logins: Logins, unique: str) -> None:
+    path = f"secret/data/{unique}"
+    ann = logins.with_claims(SUBJECT, policy(site, unique, controlled(path, "create read", factor(unique, controls="read"))), email=f"{unique}@example.com")
+    name = f"{unique}@example.com ({logins.sso}/{SUBJECT})"
+    ann.client.write(path, data={"a": "1"}).ok()
+    held(ann.client.read(path))
+    for page in f"kv/secret/{unique}", f"kv/secret/{unique}?view=versions":
+        visit(admin, f"#/{page}")
+        assert f"by {name}" in main_text(admin), page
+    visit(admin, f"#/leases/?filter={ann.entity_id}")
+    assert f"Requests for approval {name}" in " ".join(main_text(admin).split())
+
+
 def check_access(tab: Browser, path: str, name: str) -> str:
     visit(tab, "#/policies/?view=access")
     tab.fill(path=path, subject="A person", which=name)
@@ -89,6 +102,14 @@ def test_check_access_finds_people_by_name_and_counts_the_policies_of_their_logi
         assert "Allowed" in check_access(admin, path, name), name
     assert "Refused" in check_access(admin, path, f"bob-{unique}")
     assert "Nobody named" in check_access(admin, path, f"eve-{unique}")
+
+
+@pytest.mark.parametrize("change", [{"path": "secret/data/b"}, {"operation": "delete"}, {"subject": "Myself"}, {"which": "bob"}], ids=lambda change: next(iter(change)))
+def test_the_answer_of_check_access_goes_when_the_question_changes(admin: Browser, logins: Logins, unique: str, change: dict[str, str]) -> None:
+    logins.with_password(unique)
+    assert "Refused" in check_access(admin, "secret/data/a", unique)
+    admin.fill(**change)
+    assert "Refused" not in main_text(admin)
 
 
 # ---- Trace ----
@@ -111,6 +132,25 @@ def test_trace_says_what_ends_with_a_token_and_what_outlives_it(site: Node, admi
     admin.sees("State revoked")
     child.read("auth/token/lookup-self").refused(403)
     orphan.read("auth/token/lookup-self").ok(200)
+
+
+def test_the_result_of_a_trace_goes_when_the_value_changes(site: Node, admin: Browser) -> None:
+    trace(admin, site.root.write("auth/token/create").ok(200).auth["client_token"])
+    admin.sees("Revoke this token")
+    admin.fill(value="another")
+    assert "Revoke this token" not in main_text(admin)
+
+
+def test_a_trace_that_ends_after_the_value_has_changed_is_not_shown(site: Node, admin: Browser) -> None:
+    visit(admin, "#/trace")
+    admin.fill(value=site.root.write("auth/token/create").ok(200).auth["client_token"])
+    admin.driver.execute_script("const send = fetch, gate = Promise.withResolvers(); window.release = gate.resolve;"
+                                "window.fetch = (...request) => gate.promise.then(() => send(...request))")
+    admin.driver.find_element(By.CSS_SELECTOR, "main button.main").click()
+    admin.driver.find_element(By.NAME, "value").send_keys("x")
+    admin.driver.execute_script("release()")
+    admin.settles()
+    assert "Revoke this token" not in main_text(admin)
 
 
 def test_trace_shows_a_revoked_certificate_as_revoked(site: Node, admin: Browser, unique: str) -> None:

@@ -53,7 +53,7 @@ class Versioned extends Plain {
   above = path => `${this.mount}metadata/${path}`;
   writable = path => `${this.mount}data/${path}`;
   async read(path, version) {
-    const about = (await orElse(null, read(`${this.mount}metadata/${path}`)))?.data;
+    const about = (await orElse(null, ask("GET", `${this.mount}metadata/${path}`, {prefer: "return=representation"})))?.data;
     const asked = Number(version ?? about?.current_version ?? 0);
     const {answer, about: deleted, refused} = await found(read(`${this.mount}data/${path}`, {version: asked}));
     const own = answer?.data?.metadata ?? deleted; // this version's metadata: the only source if the token may not read metadata/

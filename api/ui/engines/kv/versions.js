@@ -11,7 +11,7 @@ import {may} from "../../base/rights.js";
 const state = one => (one.destroyed ? badge("destroyed", "bad") : one.isDeleted ? badge("deleted", "warn") : null);
 
 /** Names who created or deleted a version. Renders nothing for a version from before the server recorded that. */
-export const by = who => who?.actor && h("span", who.entity_id ? {title: `Entity ${who.entity_id}`} : null, ` by ${who.actor}`);
+export const by = who => who?.actor && h("span", who.entity_id ? {title: `Token ${who.actor}, entity ${who.entity_id}`} : null, ` by ${who.person_name ?? who.actor}`);
 
 /** Says whether this user can bring a deleted version back. */
 export const undoing = async (store, path) => (await may(`update ${store.mount}undelete/${path}`) ? "You can undo this." : "You may not undo this. Only somebody with the right to undelete it can.");

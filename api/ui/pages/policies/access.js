@@ -60,7 +60,7 @@ async function answer({operation = "read", path, subject, which}) {
 }
 
 /** The query is stored in the URL, so that other pages and colleagues can link to it. */
-function question(query) {
+function question(query, oninput) {
   const input = (name, placeholder = "") => h("input", {name, value: query[name] ?? "", placeholder, required: true, autocomplete: "off", spellcheck: false});
   const which = input("which"), whichField = field("Which", which);
   const subject = choice(SUBJECTS, query.subject ?? "", {name: "subject"});
@@ -71,14 +71,15 @@ function question(query) {
     clearMessages();
     go(link("policies", "", {view: "access", ...Object.fromEntries(new FormData(event.target))}));
   };
-  return h("form", {className: "panel", onsubmit}, h("div", {className: "halves"}, field("Operation", choice(OPERATIONS, query.operation, {name: "operation"})),
+  return h("form", {className: "panel", onsubmit, oninput}, h("div", {className: "halves"}, field("Operation", choice(OPERATIONS, query.operation, {name: "operation"})),
     field("Path", input("path", "secret/data/my-app/database")), field("For", subject), whichField), h("div", {className: "actions"}, h("button", {className: "main"}, "Check")));
 }
 
-export const accessPage = async query => [
-  head("Check access", {trail: TRAIL, about: "Who can send a request, and which rule decides. The request itself is not sent."}),
-  question(query), query.path && await answer(query).catch(problem),
-];
+export async function accessPage(query) {
+  const result = h("div", null, query.path && await answer(query).catch(problem));
+  return [head("Check access", {trail: TRAIL, about: "Who can send a request, and which rule decides. The request itself is not sent."}),
+    question(query, () => result.replaceChildren()), result];
+}
 
 export const holdersPage = async name => [
   head(`Who has ${name}`, {trail: [...TRAIL, [name, link("policies", name)]]}), panel(null, roster(await ask("holders", {name}))),
