@@ -102,6 +102,7 @@ async function page() {
   } catch (error) {
     const entry = IS_SHUT.includes(error.status) && await entryPage();
     if (entry) return entry;
+    if (error.status === 503) (await import("./pages/namespaces.js").catch(missing)).linkToParent(error);
     throw error;
   }
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Namespaces: parts of the server with engines, logins, people and policies of their own.
 import {described, read, Refused, remove, write} from "../base/api.js";
-import {again, h} from "../base/dom.js";
+import {again, h, link} from "../base/dom.js";
 import {createForm} from "../base/form.js";
 import {check, text} from "../base/inputs.js";
 import {announce} from "../base/messages.js";
@@ -46,6 +46,12 @@ async function unseal(at, path) {
 async function unlock(name) {
   await write(`sys/namespaces/api-lock/unlock/${name}`);
   anew();
+}
+
+/** A sealed or locked namespace is opened in its parent. If the parent is closed too, its page leads further up. */
+export function linkToParent(error) {
+  if (/^(namespace is sealed|API access to this namespace has been locked)/.test(error.message))
+    error.link = ["Open the parent namespace", homeOf(namespace().replace(/\/?[^/]*$/, "")) + link("namespaces")];
 }
 
 /** `sealed` is undefined for a namespace without its own seal. */

@@ -159,3 +159,20 @@ def test_a_namespace_whose_deletion_is_stuck_is_not_reported_as_gone_to_who_may_
     tab.press("Delete")
     tab.sees(f"The namespace {unique}/ is being deleted")
     assert site.root.read(f"sys/namespaces/{unique}").ok(200).data["tainted"]
+
+
+@pytest.mark.parametrize("verb", ["Unseal", "Unlock"])
+def test_the_page_of_a_closed_namespace_leads_to_where_it_is_opened(site: Node, inside: Browser, unique: str, verb: str) -> None:
+    site.root.write(f"sys/namespaces/{unique}").ok(200)
+    parent = site.root.within(unique)
+    if verb == "Unseal":
+        parent.write("sys/namespaces/team", seal='seal "shamir" { shares = 1 threshold = 1 }').ok(200)
+    else:
+        parent.write("sys/namespaces/team").ok(200)
+        parent.write("sys/namespaces/api-lock/lock/team").ok()
+    inside.open(f"{site.address}/ui/?namespace={unique}/team")
+    inside.sees("This page cannot be shown")
+    assert "Open the parent namespace" in inside.text()
+    inside.press("Open the parent namespace")
+    inside.sees(f"Namespaces in {unique}/")
+    assert inside.driver.find_elements("css selector", f"button[aria-label='{verb} team/']")
