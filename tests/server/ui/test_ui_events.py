@@ -37,7 +37,7 @@ def test_the_editor_of_a_secret_tells_of_a_colleagues_change_also_after_its_draf
     site.root.write("secret/data/app/db", data={"key": "theirs"}).ok()
     browser.sees(f"{NOTICE} changed the secret secret/app/db")
     browser.press("Save")
-    browser.sees("− theirs")
+    browser.sees("Save mine as version")
     assert NOTICE not in browser.text()
 
 
@@ -64,7 +64,7 @@ def test_without_the_right_to_subscribe_there_is_no_socket_and_no_error(site: No
     site.root.write("secret/data/app/db", data={"key": "newer"}).ok()
     assert not browser.driver.find_elements("css selector", ".notice")
     browser.press("Save")
-    browser.sees("− newer")
+    browser.sees("Save mine as version")
     assert browser.driver.execute_script("return document.querySelector('coffer-subscription').socket") is None
 
 
@@ -79,4 +79,4 @@ def test_a_refused_subscription_shows_no_error_and_a_conflict_is_still_found(sit
     site.root.write("secret/data/app/db", data={"key": "newest"}).ok()
     assert not browser.driver.find_elements("css selector", ".notice")
     browser.press("Save")
-    browser.sees("− newest")
+    browser.sees("Save mine as version")
