@@ -93,6 +93,8 @@ NO_SECRETS = {
     ("src/core/records/token/token.c", "(*ret_token)->path"): "where it was made",
     ("src/core/node/site/activation.c", "token"): "the prefix of all activation tokens",
     ("src/core/records/token/token.c", "client_token"): "how each token of one kind begins",
+    ("src/core/records/policy/person_visibility.c", "entity_id"): "the ID of the caller's own entity",
+    ("src/sys/approvals.c", "name"): "a field's name",
     ("storage/snapshot/snapshot_read.c", "claimed"): "a checksum; it is TLS that keeps others out",
 }
 

@@ -394,5 +394,5 @@ DONE_ELSEWHERE = {
 # public.
 NO_JOBS = {
     "base/answer:answerView", "base/shares:sharesView", "engines/kv:exporting", "engines/pki:overview", "engines/pki/certificate:save", "engines/ssh:signedView", "engines/totp:overview", "engines/transit:openByName", "frame:who",
-    "pages/login:loginPage", "pages/paths/operation:openingForm", "pages/seal:initPage", "pages/seal:joining", "pages/seal:unsealPage", "pages/unwrap:unwrapPage",
+    "main:failure", "pages/login:loginPage", "pages/paths/operation:openingForm", "pages/seal:initPage", "pages/seal:joining", "pages/seal:unsealPage", "pages/unwrap:unwrapPage",
 }
