@@ -223,7 +223,7 @@ def test_a_user_name_that_the_server_cannot_take_is_answered_with_the_characters
     admin.sees('Fill in "User name"')
     admin.fill(username="ann@example.com")
     admin.press("Create")
-    admin.sees("a name here can have only A-Z, a-z, 0-9")
+    admin.sees("A name here can have only A-Z, a-z, 0-9")
 
 
 # ---- Applications ----
