@@ -47,7 +47,7 @@ WANTED = [
            ("new: operator",)),
     Wanted("Who created or deleted a version, as Vault tells it.", OTHER_SERVER, "kv metadata get .*", ".*(created|deleted)_by.*", ("kv",)),
     Wanted("Coffer's command waits by default.", OTHER_CLIENT, r"lease revoke (-prefix )?auth/\S+", ".*", ("leases",)),
-    Wanted("Coffer says who holds a lease.", OTHER_SERVER, "lease lookup .*", r"(data\.)?(display_name|entity_id|meta(\.username)?)",
+    Wanted("Coffer says who holds a lease.", OTHER_SERVER, "lease lookup .*", r"(data\.)?(display_name|person_name|entity_id|meta(\.username)?)",
            ("leases",)),
     Wanted("Places in each server's own log.", OTHER_SERVER, "(status|operator unseal).*",
            r"Raft (Committed|Applied) Index|raft_(committed|applied)_index"),

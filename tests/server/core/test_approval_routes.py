@@ -44,7 +44,7 @@ REFUSED = {
 NOT_COMPARED = {
     r"post (auth/token/revoke-self|sys/namespaces/api-lock/lock)": "It would end the walk.",
     r"post sys/(capabilities-self|policies/explain-self|policies/who-can)": "They describe the control group.",
-    r"get identity/mfa/keys|post sys/leases/lookup":
+    r"get (identity/mfa/keys|sys/expiring)|post sys/leases/lookup":
         "They depend on rights on other paths, which an approval does not give.",
 }
 IN_MEMORY = ["sys/seal-status", "sys/loggers", "sys/rekey/init", "sys/rotate/root/init", "sys/generate-root/attempt",
