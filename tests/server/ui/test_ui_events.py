@@ -34,10 +34,11 @@ def test_the_editor_of_a_secret_tells_of_a_colleagues_change_also_after_its_draf
     visit(browser, page)
     wait_subscribed(browser)
     assert NOTICE not in browser.text()
-    site.root.write("secret/data/app/db", data={"key": "theirs"}).ok()
+    site.root.write("secret/data/app/db", data={"password": "theirs"}).ok()
     browser.sees(f"{NOTICE} changed the secret secret/app/db")
     browser.press("Save")
-    browser.sees("Save mine as version")
+    browser.press("Show the values of password")
+    browser.sees("− theirs")
     assert NOTICE not in browser.text()
 
 
@@ -61,10 +62,11 @@ def test_the_editor_of_a_policy_in_a_namespace_tells_of_its_deletion_but_not_of_
 def test_without_the_right_to_subscribe_there_is_no_socket_and_no_error(site: Node, browser: Browser) -> None:
     log_in(site, browser, token_with(site, "plain", rules({"secret/data/app/*": "read update"})), "#/kv/secret/app/db?edit=1")
     browser.fill_labelled("Value", " mine")
-    site.root.write("secret/data/app/db", data={"key": "newer"}).ok()
+    site.root.write("secret/data/app/db", data={"password": "newer"}).ok()
     assert not browser.driver.find_elements("css selector", ".notice")
     browser.press("Save")
-    browser.sees("Save mine as version")
+    browser.press("Show the values of password")
+    browser.sees("− newer")
     assert browser.driver.execute_script("return document.querySelector('coffer-subscription').socket") is None
 
 
@@ -76,7 +78,8 @@ def test_a_refused_subscription_shows_no_error_and_a_conflict_is_still_found(sit
     visit(browser, "#/kv/secret/app/db?edit=1")
     browser.fill_labelled("Value", " mine")
     wait_for("the socket is refused", lambda: browser.driver.execute_script("return sockets[0]?.readyState === WebSocket.CLOSED"))
-    site.root.write("secret/data/app/db", data={"key": "newest"}).ok()
+    site.root.write("secret/data/app/db", data={"password": "newest"}).ok()
     assert not browser.driver.find_elements("css selector", ".notice")
     browser.press("Save")
-    browser.sees("Save mine as version")
+    browser.press("Show the values of password")
+    browser.sees("− newest")
