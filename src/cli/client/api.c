@@ -403,9 +403,13 @@ int api_probe(struct cli *cli, const char *path, json_t **ret_reply)
 /* Versions and other fields overlap with those of Vault and OpenBao. An unhealthy node has this one, too. */
 const char *api_coffer_version(struct cli *cli)
 {
-    json_t *health;
+    json_t *health, *options = cli->options;
+    cli->options = json_copy(options);
+    json_object_set_new(cli->options, "namespace", json_string("")); /* only the root namespace has sys/health */
     if (api_preflight(cli, "sys/health", &health) != OK)
         health = cli_keep(cli, json_read(cli->body.data, cli->body.len));
+    json_decref(cli->options);
+    cli->options = options;
     return json_object_get(health, "disk_space") != NULL ? json_str(health, "version", "") : NULL;
 }
 

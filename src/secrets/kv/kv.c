@@ -131,7 +131,7 @@ const struct route kv_v2_routes[] = {
      .second_path_of = "data/*path"},
     {"destroy/*path", OP_UPDATE, kv_versions_destroy, ROUTE_FREES, "Destroy versions permanently.", versions_fields,
      .second_path_of = "DELETE data/*path delete/*path",
-     .loss = "The values of these versions are lost for good."},
+     .loss = "The values of these versions are lost for good.", .is_grave = true},
     {"metadata/", OP_LIST, kv_metadata_list, 0, "List the keys.", kv_list_fields, NULL},
     {"metadata/*path", OP_LIST, kv_metadata_list, 0, "List the keys in a directory.", kv_list_fields, NULL},
     {"metadata/", OP_SCAN, kv_metadata_scan, ROUTE_BLOCKS, "List all keys, including those in subdirectories.",

@@ -54,6 +54,7 @@ def test_a_piped_value_keeps_its_newline(server: Node, cli: Callable, unique: st
     ("namespace delete NAME", "sys/namespaces/NAME", {}),
     ("kv metadata delete v2/NAME", "v2/data/NAME", {"data": {"a": "1"}}),
     ("kv destroy -versions=1 v2/NAME", "v2/data/NAME", {"data": {"a": "1"}}),
+    ("write v2/destroy/NAME versions=1", "v2/data/NAME", {"data": {"a": "1"}}),
     ("delete sys/mounts/NAME", "sys/mounts/NAME", {"type": "kv"}),
     ("delete v2/metadata/NAME", "v2/data/NAME", {"data": {"a": "1"}}),
 ])
@@ -78,6 +79,18 @@ def test_write_and_delete_ask_before_every_grave_operation_in_the_words_of_its_r
     for command, path, loss in grave:
         code, shown = answer(server, [*command, path], (r"\[y/N\]|Error|Success", "n\n"))
         assert code == 1 and loss in shown and "Nothing was changed" in shown, path
+
+
+@pytest.mark.parametrize(("words", "env"), [("-ns=NAME sys/mounts/kv", ""), ("NAME/sys/mounts/kv", ""), ("sys/mounts/kv", "VAULT_NAMESPACE"),
+                                            ("kv/metadata/a", "COFFER_NAMESPACE")])
+def test_delete_asks_in_a_namespace_however_it_is_chosen(server: Node, unique: str, words: str, env: str) -> None:
+    server.root.write(f"sys/namespaces/{unique}").ok()
+    server.root.within(unique).write("sys/mounts/kv", type="kv-v2").ok()
+    with Terminal(server, "delete", *words.replace("NAME", unique).split(), env={env: unique} if env else {}) as terminal:
+        terminal.wait_for(r"\[y/N\]|Error|Success")
+        terminal.type("n\n")
+        code, shown = terminal.finish()
+    assert code == 1 and "Nothing was changed" in shown
 
 
 @pytest.mark.usefixtures("cli")
