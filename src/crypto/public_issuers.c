@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "crypto/public_issuers.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "base/glob.h"
@@ -16,7 +17,8 @@ static const struct public_issuer issuers[] = {
      .urls = "https://token.actions.githubusercontent.com https://token.actions.githubusercontent.com/.well-known/jwks",
      .owner_claims = "repository repository_id repository_owner repository_owner_id enterprise enterprise_id "
                      "workflow_ref",
-     .advice = "repository_id or repository_owner_id"},
+     .advice = "repository_id or repository_owner_id",
+     .has_custom_subject = true},
     {.name = "GitLab.com",
      .urls = "https://gitlab.com https://gitlab.com/oauth/discovery/keys https://gitlab.com/-/jwks",
      .owner_claims = "project_id project_path namespace_id namespace_path "
@@ -76,21 +78,39 @@ static bool pins_path(const char *pattern)
     return false;
 }
 
-/* Anybody can register a name that fits "acme*". A lone '*' for `sub` is the way to admit everybody on purpose. */
-static bool pins_owner(const char *claim, const char *pattern)
+/* In "key:value:key:value", one of the pairs before the first '*' must spell out the owner. */
+static bool has_owner_pair(const struct public_issuer *issuer, const char *pattern)
 {
-    if (strchr(pattern, '*') == NULL || (strcmp(claim, "sub") == 0 && strcmp(pattern, "*") == 0))
+    for (size_t length; pattern[length = strcspn(pattern, ":*")] == ':'; pattern += length + 1) {
+        const char *value = pattern + length + 1;
+        char key[64];
+        snprintf(key, sizeof key, "%.*s", (int)length, pattern);
+        if ((strcmp(key, "repo") == 0 || has_word(issuer->owner_claims, key)) && value[strcspn(value, ":/@*")] != '*')
+            return true;
+    }
+    return false;
+}
+
+/* Anybody can register a name that fits "acme*". A lone '*' for `sub` is the way to admit everybody on purpose. */
+static bool pins_owner(const struct public_issuer *issuer, const char *claim, const char *pattern, bool is_glob)
+{
+    bool is_subject = strcmp(claim, "sub") == 0;
+    if (is_subject && strcmp(pattern, "*") == 0)
+        return true;
+    if (is_subject && issuer->has_custom_subject)
+        return has_owner_pair(issuer, pattern);
+    if (!is_glob || strchr(pattern, '*') == NULL)
         return true;
     return has_word("email hd", claim) ? pins_domain(pattern) : pins_path(pattern);
 }
 
 /* `bound` is a pattern, or a list of alternatives. */
-static bool all_pin_owner(const char *claim, const json_t *bound)
+static bool all_pin_owner(const struct public_issuer *issuer, const char *claim, const json_t *bound, bool is_glob)
 {
     for (size_t i = 0; i < json_array_size(bound); i++)
-        if (!all_pin_owner(claim, json_array_get(bound, i)))
+        if (!all_pin_owner(issuer, claim, json_array_get(bound, i), is_glob))
             return false;
-    return !json_is_string(bound) || pins_owner(claim, json_string_value(bound));
+    return !json_is_string(bound) || pins_owner(issuer, claim, json_string_value(bound), is_glob);
 }
 
 /* The JSON Pointer "/sub" is the claim "sub". */
@@ -101,14 +121,14 @@ static const char *plain_name(const char *name)
 
 bool public_issuer_admits_strangers(const struct public_issuer *issuer, const json_t *role)
 {
-    const char *name;
+    const char *name, *subject = json_str(role, "bound_subject", "");
     const json_t *bound;
-    if (issuer == NULL || json_str(role, "bound_subject", "")[0] != '\0')
+    if (issuer == NULL || (subject[0] != '\0' && pins_owner(issuer, "sub", subject, false)))
         return false;
     json_object_foreach(json_map_at(role, "bound_claims"), name, bound) {
         const char *claim = plain_name(name);
         if ((strcmp(claim, "sub") == 0 || has_word(issuer->owner_claims, claim)) &&
-            (!json_str_is(role, "bound_claims_type", "glob") || all_pin_owner(claim, bound)))
+            all_pin_owner(issuer, claim, bound, json_str_is(role, "bound_claims_type", "glob")))
             return false;
     }
     return true;

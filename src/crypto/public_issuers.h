@@ -14,6 +14,7 @@ struct public_issuer {
     const char *urls;         /* its values of `iss`, and the URLs of its keys; separated by spaces */
     const char *owner_claims; /* besides `sub`; separated by spaces */
     const char *advice;       /* the usual owner claims, for an error message */
+    bool has_custom_subject;  /* an account chooses which claims its `sub` consists of */
 };
 
 /* Both return NULL for any other issuer. `config` is that of a jwt auth method. */

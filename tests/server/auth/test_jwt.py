@@ -5,6 +5,7 @@ import base64
 import concurrent.futures
 import gzip
 import hmac
+import itertools
 import json
 import time
 from typing import Any
@@ -24,6 +25,7 @@ from lib.wire import server_tls
 pytestmark = pytest.mark.sanitized
 
 ALGORITHMS = ["RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "EdDSA"]
+JOB = "repo:acme/shop:ref:refs/heads/main"
 
 
 @pytest.fixture
@@ -468,10 +470,10 @@ def test_a_role_for_a_public_issuer_must_bind_more_than_an_audience(server, root
         root.write(f"{mount}/role/r", **role, **loose).refused(400, "bound_subject or bound_claims")
     for claims in {"aud": "coffer"}, {"iss": issuer}, {"/aud": "coffer", "/iss": issuer}, {"/aud/0": "coffer"}:
         root.write(f"{mount}/role/r", **role, bound_claims=claims).refused(400, "name an owner")
-    for number, bound in enumerate([{"bound_subject": "ann"}, {"bound_claims": {"iss": issuer, "sub": "ann"}},
-                                    {"bound_claims": {"sub": "ann"}}, {"bound_claims": {"sub": "*"}, "bound_claims_type": "glob"}]):
+    for number, bound in enumerate([{"bound_subject": JOB}, {"bound_claims": {"iss": issuer, "sub": JOB}},
+                                    {"bound_claims": {"sub": JOB}}, {"bound_claims": {"sub": "*"}, "bound_claims_type": "glob"}]):
         make_role(root, mount, f"r{number}", **bound)
-        login(server, mount, signed(key, iss=issuer), f"r{number}").ok(200)
+        login(server, mount, signed(key, iss=issuer, sub=JOB), f"r{number}").ok(200)
     root.write(f"{mount}/role/r0", bound_subject="").refused(400, "bound_subject or bound_claims")
 
 
@@ -480,7 +482,8 @@ GITLAB, GOOGLE, BUILDKITE, TERRAFORM = "https://gitlab.com", "https://accounts.g
 BOUNDS: dict[str, tuple[list[dict[str, Any]], list[dict[str, Any]]]] = {
     GITHUB: ([{"ref": "refs/heads/main", "environment": "prod"}, {"actor": "ann"}, {"job_workflow_ref": "acme/ci/deploy.yml@main"},
               {"project_id": "74"}, {"repository": "*/shop"}, {"repository": "*"}, {"repository_owner": "acme*"}, {"sub": "repo:acme*"},
-              {"sub": "repo:*:ref:refs/heads/main"}, {"repository": ["acme/shop", "*/web"]}, {"/sub/0": "ann"}],
+              {"sub": "repo:*:ref:refs/heads/main"}, {"repository": ["acme/shop", "*/web"]}, {"sub": "environment:prod:*"},
+              {"sub": "environment:prod:repository_owner:acme*"}, {"sub": [JOB, "environment:prod"]}, {"/sub/0": "ann"}],
              [{"repository_id": "74", "ref": "*"}, {"/repository_owner": "acme"}, {"repository": ["acme/*", "other/web-*"]},
               {"sub": "repo:acme/*:environment:prod"}, {"sub": "repo:acme@*"}, {"sub": "repository_owner_id:65:*"},
               {"repository": "*/shop", "repository_owner_id": "65"}, {"sub": "*", "ref": "refs/heads/main"}]),
@@ -510,6 +513,19 @@ def test_a_role_for_a_public_issuer_is_written_only_if_it_names_an_owner(root: C
 
 
 @pytest.mark.coffer_only
+def test_a_github_subject_counts_only_if_one_of_its_pairs_names_an_owner(root: Client, unique: str) -> None:
+    mount, role = trust(root, unique, new_key(), bound_issuer=GITHUB), {"role_type": "jwt", "user_claim": "sub"}
+    loose = ["environment:prod", "ref:refs/heads/main", "pull_request", "actor:ann", "job_workflow_ref:acme/ci/deploy.yml@main", "myrepo:acme/shop"]
+    tight = ["repo:acme/shop", "repository_owner:acme", "repository_id:74"]
+    for count in 1, 2:
+        for pairs in itertools.permutations(loose + tight, count):
+            subject = ":".join(pairs)
+            for bound in {"bound_subject": subject}, {"bound_claims": {"sub": subject}}, {"bound_claims": {"sub": f"{subject}/*"}, "bound_claims_type": "glob"}:
+                answer = root.write(f"{mount}/role/r", **role | {"bound_subject": "", "bound_claims": {}, "bound_claims_type": "string"} | bound)
+                assert answer.status == (204 if set(pairs) & set(tight) else 400), bound
+
+
+@pytest.mark.coffer_only
 def test_a_role_that_binds_only_a_branch_admits_no_job_of_a_public_issuer(server: Node, root: Client, unique: str) -> None:
     key = new_key()
     mount, job = trust(root, unique, key), signed(key, iss=GITHUB, ref="refs/heads/main", repository_id="74")
@@ -523,8 +539,8 @@ def test_a_role_that_binds_only_a_branch_admits_no_job_of_a_public_issuer(server
 def test_a_role_that_was_written_before_the_issuer_was_known_admits_and_renews_nobody(server, root, unique):
     key = new_key()
     mount = trust(root, unique, key)
-    make_role(root, mount, bound_subject="ann")
-    earlier = server.client(login(server, mount, signed(key, iss=GITHUB)).ok(200).auth["client_token"])
+    make_role(root, mount, bound_subject=JOB)
+    earlier = server.client(login(server, mount, signed(key, iss=GITHUB, sub=JOB)).ok(200).auth["client_token"])
     make_role(root, mount, bound_subject="")
     login(server, mount, signed(key, iss=GITHUB)).refused(400, "bound_subject or bound_claims")
     earlier.write("auth/token/renew-self").refused(400, "bound_subject or bound_claims")

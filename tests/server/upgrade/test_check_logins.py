@@ -14,6 +14,7 @@ pytestmark = pytest.mark.coffer_only
 KEY = new_key()
 GITHUB = "https://token.actions.githubusercontent.com"
 METADATA, CUSTOM = ("{{identity.entity.aliases.auth_jwt_1." + name + ".team}}" for name in ("metadata", "custom_metadata"))
+SUBJECT = "repo:acme/shop:ref:main"
 JWT = {"role_type": "jwt", "user_claim": "sub", "bound_audiences": "coffer"}
 SSH = {"key_type": "ca", "allow_user_certificates": True, "allowed_users_template": True}
 MOUNTS = {"auth/ci": "jwt", "auth/own": "jwt", "auth/sso": "jwt", "auth/ldap": "ldap", "auth/strict": "ldap", "mounts/ssh": "ssh"}
@@ -38,8 +39,9 @@ RECORDS: list[tuple[str, dict[str, Any], str]] = [
     ("auth/ci/role/issuer", JWT | {"bound_claims": {"iss": GITHUB}}, "jwt-public-issuer"),
     ("auth/ci/role/branch", JWT | {"bound_claims": {"ref": "main"}}, "jwt-public-issuer"),
     ("auth/ci/role/prefix", JWT | {"bound_claims": {"repository": "acme*"}, "bound_claims_type": "glob"}, "jwt-public-issuer"),
+    ("auth/ci/role/job", JWT | {"bound_subject": "environment:prod"}, "jwt-public-issuer"),
     ("auth/ci/role/owner", JWT | {"bound_claims": {"repository": "acme/*"}, "bound_claims_type": "glob"}, ""),
-    ("auth/ci/role/subject", JWT | {"bound_subject": "ann"}, ""),
+    ("auth/ci/role/subject", JWT | {"bound_subject": SUBJECT}, ""),
     ("auth/ci/role/glob", JWT | {"bound_claims": {"sub": "*"}, "bound_claims_type": "glob"}, ""),
     ("auth/own/config", {"jwt_validation_pubkeys": pem(KEY), "bound_issuer": f"{GITHUB}/my-enterprise"}, ""),
     ("auth/own/role/open", JWT, ""),
@@ -58,8 +60,8 @@ def test_the_check_names_the_affected_records_and_exactly_the_roles_that_stop_wo
     assert {found for found in findings(report) if found[0] in rules} == {(rule, path) for path, _, rule in RECORDS if rule}
 
     def refused() -> set[str]:
-        return {f"auth/ci/role/{role}" for role in ("open", "issuer", "branch", "prefix", "owner", "subject", "glob")
-                if login(node, "auth/ci", signed(KEY, iss=GITHUB, ref="main", repository="acme/shop"), role).status != 200}
+        return {f"auth/ci/role/{role}" for role in ("open", "issuer", "branch", "prefix", "job", "owner", "subject", "glob")
+                if login(node, "auth/ci", signed(KEY, iss=GITHUB, sub="environment:prod" if role == "job" else SUBJECT, ref="main", repository="acme/shop"), role).status != 200}
     assert not refused()
     node.upgrade()
     assert refused() == named_by(report, "jwt-public-issuer")
