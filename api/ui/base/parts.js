@@ -59,7 +59,7 @@ function approvalOffer(refused) {
   const {needs, filed, file} = refused.approval;
   const work = async () => {
     const reason = await asked("Reason", {name: "reason", required: false, maxLength: 500, placeholder: "Optional: why you need it"}, {title: "Ask for approval", verb: "Send the request",
-      about: ["Your request to ", doing(refused), ` will wait for ${needs}. They see your reason and all its parameters.`]});
+      about: ["Your request to ", doing(refused), ` will wait for ${needs}. They see your reason, and may see all its parameters.`]});
     if (reason === null) return;
     const accessor = await file(reason.trim());
     element.dispatchEvent(new Event("filed", {bubbles: true}));

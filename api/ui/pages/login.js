@@ -31,6 +31,7 @@ const LOCKED_OUT = `${WRONG_PATH} After too many wrong passwords, wait some minu
 const BACK = /^\/ui\/vault\/auth\/(.+)\/oidc\/callback$/; // as in Vault, so that roles allow it already
 const BEGUN = "begun"; // the state of a login that has gone to a provider
 const HERE = "here"; // the page that it began on
+const WITHIN = "within"; // the namespace of its method
 const FOR_OPENER = "forOpener"; // this window logs in for a tab that has unsaved changes, and that expects this ID
 const LAST_METHOD = "loginMethod"; // in localStorage: "type mount"
 
@@ -74,13 +75,19 @@ async function startSession(auth) {
   close();
 }
 
+const moveTo = name => history.replaceState(null, "", homeOf(name) + location.hash);
+
+/** A login above the page's namespace is good for the page too, whose path would name something else there. */
+function returnToPage() {
+  if (location.hash && opened && opened.startsWith(namespace() && `${namespace()}/`)) moveTo(opened);
+}
+
 async function begin(answer) {
   await startSession(answer.auth);
+  returnToPage();
   if (namespace() === opened) again();
   else location.reload();
 }
-
-const moveTo = name => history.replaceState(null, "", homeOf(name) + location.hash);
 
 async function providerUrl(mount, role) {
   const redirect = `${location.origin}/ui/vault/auth/${mount}/oidc/callback`;
@@ -101,6 +108,8 @@ async function visitProvider(mount, {role}) {
     throw error;
   });
   const state = new URL(url).searchParams.get("state");
+  target.sessionStorage.setItem(WITHIN, namespace());
+  returnToPage();
   target.sessionStorage.setItem(HERE, location.pathname + location.search + location.hash);
   target.sessionStorage.setItem(BEGUN, state);
   if (target !== window) {
@@ -114,7 +123,7 @@ async function visitProvider(mount, {role}) {
 async function finishAtProvider(mount, query) {
   if (!query.state || query.state !== sessionStorage.getItem(BEGUN)) throw new Error("This login was not started in this browser tab. Start it again.");
   sessionStorage.removeItem(BEGUN);
-  const {auth} = await ask("GET", `auth/${decodeURIComponent(mount)}/oidc/callback`, {query, token: null});
+  const {auth} = await ask("GET", `auth/${decodeURIComponent(mount)}/oidc/callback`, {query, token: null, within: sessionStorage.getItem(WITHIN)});
   await startSession(auth);
 }
 
@@ -186,9 +195,10 @@ export function loginPage(offered) {
   let all = choices(offered);
   const method = choice(all.map((one, n) => [n, nameOf(one)]), 0, {name: "method"});
   const mount = h("input", {name: "mount", autocomplete: "off", spellcheck: false});
+  const typed = () => place.value.trim().replace(/^\/+|\/+$/g, "");
   /** Another namespace has other methods: the one that was chosen stays, if it is there. */
   const move = async () => {
-    moveTo(place.value.trim().replace(/^\/+|\/+$/g, ""));
+    moveTo(typed());
     const there = choices(await offeredLogins());
     const {type} = all[method.value]; // only now: it may have been chosen meanwhile
     all = there;
@@ -210,9 +220,13 @@ export function loginPage(offered) {
     inputs.replaceChildren(...METHODS[chosen.type].fields.map(inputOf));
   };
   const given = () => Object.fromEntries([...inputs.querySelectorAll("input")].map(input => [input.name, input.value]));
+  const logIn = () => {
+    if (typed() !== namespace()) moveTo(typed()); // after a login in another window that was given up
+    return enter(all[method.value].type, mount.value, given());
+  };
   const page = h("form", {className: "narrow"}, logo(), h("h1", null, "Log in to Coffer"),
     opened && within, field("Method", method), inputs, elsewhere,
-    h("div", {className: "actions"}, button("Log in", () => enter(all[method.value].type, mount.value, given()), {kind: "main wide"})),
+    h("div", {className: "actions"}, button("Log in", logIn, {kind: "main wide"})),
     h("p", {className: "other"}, h("a", {href: link("unwrap")}, "Open a secret that somebody handed to you")));
   method.onchange = show;
   page.oninput = () => page.querySelector(".said .warn")?.remove(); // it offers to open the earlier token

@@ -10,6 +10,7 @@ from lib.client import Client
 from lib.node import Node
 from lib.oidc import Provider
 from lib.pages import rules, visit
+from lib.process import wait_for
 
 pytestmark = pytest.mark.coffer_only
 
@@ -146,6 +147,59 @@ def test_a_wrong_code_after_single_sign_on_returns_to_the_form(site: Node, brows
     sign_on(browser, "staff")
     enter_code(browser, app.code())
     browser.sees("Log out")
+
+
+def enter_password(browser: Browser) -> None:
+    browser.fill(method="people", username="eve", password="p")
+    browser.press("Log in")
+
+
+def sign_on_as_eve(browser: Browser) -> None:
+    """With unsaved changes, the provider is shown in another window."""
+    driver, first, has_window = browser.driver, browser.driver.current_window_handle, "Your session has ended" in browser.text()
+    driver.execute_cdp_cmd("Network.clearBrowserCookies", {})
+    sign_on(browser, "editors")
+    if has_window:
+        driver.switch_to.window(wait_for("a window opens", lambda: next(iter(set(driver.window_handles) - {first}), None)))
+    browser.fill(login="eve", password="x")
+    browser.press("Sign-in")
+    browser.press("Continue")
+    driver.switch_to.window(first)
+
+
+@pytest.fixture(scope="module")
+def eve(site: Node, sso: None) -> None:
+    """Logs in at the root namespace in two ways, and may edit everything."""
+    site.root.write("sys/policies/acl/editors", policy=rules({"*": "create read update list"})).ok()
+    site.root.write("sys/auth/people", type="userpass", config={"listing_visibility": "unauth"}).ok()
+    site.root.write("auth/people/users/eve", password="p", token_policies="editors").ok()
+    site.root.write("auth/oidc/role/editors", **site.root.read("auth/oidc/role/staff").data | {"token_policies": "editors"}).ok()
+
+
+@pytest.mark.usefixtures("eve")
+@pytest.mark.parametrize("enter", [enter_password, sign_on_as_eve])
+def test_a_login_at_the_root_returns_to_the_page_and_draft_of_a_namespace(site: Node, browser: Browser, unique: str, enter: Callable[[Browser], None]) -> None:
+    def log_in_at_the_root() -> None:
+        browser.fill(namespace="")
+        browser.type("\t")
+        browser.sees("people – ")
+        enter(browser)
+    site.root.write(f"sys/namespaces/{unique}").ok()
+    team = site.root.within(unique)
+    team.write("sys/mounts/secret", type="kv-v2").ok()
+    for client, value in (site.root, "other"), (team, "old"):
+        client.write(f"secret/data/{unique}", data={"key": value}).ok()
+    browser.new_tab()
+    browser.open(f"{site.address}/ui/?namespace={unique}#/kv/secret/{unique}?edit=1")
+    log_in_at_the_root()
+    browser.fill_labelled("Value", "er")
+    site.root.write("auth/token/revoke", token=browser.driver.execute_script("return sessionStorage.token")).ok()
+    browser.press("Save")
+    browser.sees("Your session has ended")
+    log_in_at_the_root()
+    browser.press("Save")
+    browser.sees("Version 2")
+    assert [client.read(f"secret/data/{unique}").data["data"]["key"] for client in (site.root, team)] == ["other", "older"]
 
 
 def test_a_wrong_code_after_a_password_stays_at_the_form(site: Node, browser: Browser) -> None:
