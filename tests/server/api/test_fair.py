@@ -19,15 +19,20 @@ MANY = 24
 
 @pytest.fixture(scope="module")
 def slow(shared_nodes):
-    """A server whose requests are slowed down by failpoints."""
-    node = shared_nodes.node()
-    node.env["COFFER_FAILPOINTS"] = "request.long=sleep:150,request.work=sleep:150,request.before_answer=sleep:5"
+    """A server whose requests are slowed down by a failpoint."""
+    node = shared_nodes.node(env={"COFFER_FAILPOINTS": "request.before_answer=sleep:5"})
     node.start()
-    node.ready()
-    node.root.write("sys/mounts/transit", type="transit").ok(204)
-    node.root.write("transit/keys/slow", type="rsa-2048").ok(200)
-    node.root.write("sys/policies/acl/sign", policy='path "transit/sign/*" { capabilities = ["update"] }').ok(204)
-    return node
+    return node.ready()
+
+
+@pytest.fixture
+def gated(nodes):
+    """A server whose long requests wait while the file "gate" exists, and then take 150 ms each."""
+    node = nodes.node()
+    gate = node.folder / "gate"
+    node.env["COFFER_FAILPOINTS"] = f"request.long=hold:{gate},request.work=hold:{gate},request.before_answer=sleep:150"
+    node.start()
+    return node.ready()
 
 
 def new_client(node):
@@ -35,18 +40,30 @@ def new_client(node):
     return node.client(token)
 
 
+def answered_before(node, last, others, path, body):
+    """Counts the `others` who are answered before `last`, who asks after them. The gate opens once all wait, however slowly they arrive."""
+    def wait_until_there(count):
+        wait_for(f"{count} requests wait", lambda: sum(one["request_path"].endswith(path) for one in node.root.read("sys/in-flight-req").ok(200).json.values()) == count)
+    (node.folder / "gate").touch()
+    with concurrent.futures.ThreadPoolExecutor(len(others) + 1) as pool:
+        asked = [pool.submit(client.write, path, **body) for client in others]
+        wait_until_there(len(others))
+        asked.append(pool.submit(last.write, path, **body))
+        wait_until_there(len(asked))
+        (node.folder / "gate").unlink()
+        order = list(concurrent.futures.as_completed(asked))
+    for answer in order:
+        answer.result().ok(200)
+    return order.index(asked[-1])
+
+
 @pytest.mark.parametrize(("path", "body"), [("sys/tools/hash", {"input": "A" * 400_000}),
                                             ("transit/sign/slow", {"input": "AAAA"})], ids=["large bodies", "signatures"])
-def test_what_takes_long_is_done_in_turn_for_each_client(slow, path, body):
-    first, second = new_client(slow), new_client(slow)
-    with concurrent.futures.ThreadPoolExecutor(MANY) as pool:
-        hers = [pool.submit(first.write, path, **body) for _ in range(MANY)]
-        wait_for("all are there", lambda: len(slow.root.read("sys/in-flight-req").ok(200).json) + sum(a.done() for a in hers) > MANY)
-        second.write(path, **body).ok(200, 204)
-        done = sum(answer.done() for answer in hers)
-        for answer in hers:
-            answer.result().ok(200, 204)
-    assert done <= MANY * 3 / 4
+def test_what_takes_long_is_done_in_turn_for_each_client(gated, path, body):
+    gated.root.write("sys/mounts/transit", type="transit").ok(204)
+    gated.root.write("transit/keys/slow", type="rsa-2048").ok(200)
+    gated.root.write("sys/policies/acl/sign", policy='path "transit/sign/*" { capabilities = ["update"] }').ok(204)
+    assert answered_before(gated, new_client(gated), [new_client(gated)] * MANY, path, body) <= MANY * 3 / 4
 
 
 def tenants_clients(node, name, count):
@@ -58,19 +75,9 @@ def tenants_clients(node, name, count):
         yield node.client(below.write("auth/token/create", policies=["default"]).ok(200).auth["client_token"]).within(below.namespace)
 
 
-def test_a_tenant_with_many_tokens_and_namespaces_does_not_make_another_wait_for_all_of_them(nodes):
-    node = nodes.node(env={"COFFER_FAILPOINTS": "request.long=sleep:300"})
-    node.start()
-    many, [one] = list(tenants_clients(node.ready(), "large", MANY)), tenants_clients(node, "small", 1)
-    path, body = "sys/tools/hash", {"input": "A" * 100_000}
-    with concurrent.futures.ThreadPoolExecutor(MANY) as pool:
-        theirs = [pool.submit(client.write, path, **body) for client in many]
-        wait_for("all are there", lambda: len(node.root.read("sys/in-flight-req").ok(200).json) + sum(a.done() for a in theirs) > MANY)
-        one.write(path, **body).ok(200)
-        done = sum(answer.done() for answer in theirs)
-        for answer in theirs:
-            answer.result().ok(200)
-    assert done <= MANY * 3 / 4
+def test_a_tenant_with_many_tokens_and_namespaces_does_not_make_another_wait_for_all_of_them(gated):
+    many, [one] = list(tenants_clients(gated, "large", MANY)), tenants_clients(gated, "small", 1)
+    assert answered_before(gated, one, many, "sys/tools/hash", {"input": "A" * 100_000}) <= MANY * 3 / 4
 
 
 def test_who_has_many_connections_is_served_in_turn_with_who_has_one(slow):
