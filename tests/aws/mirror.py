@@ -35,7 +35,7 @@ def fill(packages: list[pathlib.Path]) -> None:
     download(INDEX)
     with tempfile.TemporaryDirectory() as state:
         config = pathlib.Path(state, "apt.conf")
-        config.write_text(f'Dir "{state}"; Dir::State::status "{IMAGE}/var/lib/dpkg/status";\n')
+        config.write_text(f'APT::Architectures "amd64"; Dir "{state}"; Dir::State::status "{IMAGE}/var/lib/dpkg/status";\n')
         network.sh(f"""cd {state}; mkdir -p etc/apt/apt.conf.d etc/apt/preferences.d var/lib/apt var/cache/apt/archives/partial
                        echo 'deb [trusted=yes target=Packages] copy:{FOLDER}/debian trixie main' >etc/apt/sources.list""")
         apt = functools.partial(subprocess.run, env={"APT_CONFIG": config, "PATH": "/usr/bin"}, check=True, capture_output=True, text=True)
