@@ -21,6 +21,7 @@ NETWORKS = ("10.1.0.0/16", "10.2.0.0/16")
 SECRET_HASH = "$2a$05$abcdefghijklmnopqrstuuOQiyCxlgf/oeuTqixKmWdcYUh4Hjl0a"
 RATES = (2, 3, 4, 5)
 CAPABILITIES = ("create", "read", "update", "delete", "list")
+NEEDS = {"GET": {"read"}, "LIST": {"list"}, "DELETE": {"delete"}, "POST": {"create", "update"}}
 TEMPLATE = re.compile(r"\{\{.*?\}\}")
 NAME, TEAM = "{{identity.entity.name}}", "{{identity.entity.metadata.team}}"
 CONTROL_GROUP = """control_group = {
@@ -153,6 +154,24 @@ class Tenant:
         rules = merge([filled])
         return any("deny" in given and pattern.fits(form) and is_inside(pattern, winner[0])
                    for form in (path, path.rstrip("/")) if (winner := best(rules, form)) for pattern, given in rules)
+
+    def policies_with_an_exception(self, holder: Holder, path: str, method: str) -> set[str]:
+        """Returns the holder's policies with a rule that refuses this request only in Coffer (docs/reference/access.md): a deny
+        that fits without its last slash, or a narrower rule with a name behind a "+".
+        """
+        def refuses(rule: Rule, others: list[Rule]) -> bool:
+            own = pattern(rule)
+            if rule.capabilities == ["deny"]:
+                return rule.path.endswith("/") and own.fits(f"{path}/")
+            has_name_behind_plus = own.has_plus and own.text.partition("+")[2].strip("+/") != ""
+            return (has_name_behind_plus and own.fits(path) and not NEEDS[method] <= set(rule.capabilities)
+                    and any(other is not rule and is_inside(own, pattern(other)) for other in others))
+
+        def pattern(rule: Rule) -> Pattern:
+            return Pattern(self.path + TEMPLATE.sub(lambda found: holder.values.get(found[0], found[0]), rule.path))
+
+        live = {name: [rule for rule in self.policies[name] if rule.constraint != EXPIRED] for name in holder.policies}
+        return {name for name, rules in live.items() if any(refuses(rule, rules) for rule in rules)}
 
     def denies_by_template(self, holder: Holder, path: str) -> bool:
         """Whether a rule whose template the holder cannot fill denies this path, which begins at the root namespace."""

@@ -16,7 +16,7 @@ from lib.random_tenants import NAME, RATES, Tenant, add_rate_limits, add_tenants
 pytestmark = pytest.mark.coffer_only
 
 
-def deliberate_difference(tenant: Tenant, request: Request, after: Grant) -> str | None:
+def deliberate_difference(tenant: Tenant, request: Request, after: Grant, warned: set[str]) -> str | None:
     """Returns the reason why Coffer may grant less than OpenBao for this request, or None if it may not."""
     path = request.namespace + request.path.partition("?")[0]
     if after and request.method == "LIST" and request.path.startswith("kv/"):
@@ -27,6 +27,8 @@ def deliberate_difference(tenant: Tenant, request: Request, after: Grant) -> str
         return "a deny that lies wholly inside a grant beats it (docs/using/policies.md)"
     if tenant.denies_by_template(request.holder, path):
         return "a rule whose template cannot be filled fails closed (docs/using/identity.md)"
+    if any(f"{tenant.path}sys/policies/acl/{name}#exceptions" in warned for name in tenant.policies_with_an_exception(request.holder, path, request.method)):
+        return "an exception that had no effect now has one, and the import has warned of its policy"
     return None
 
 
@@ -42,13 +44,13 @@ def disable_the_locked_out(bao: Node, coffer: Node, tenants: list[Tenant]) -> li
     return lost
 
 
-def compare(tenants: dict[str, Tenant], requests: list[Request], before: list[Grant], after: list[Grant]) -> list[Result]:
+def compare(tenants: dict[str, Tenant], requests: list[Request], before: list[Grant], after: list[Grant], warned: set[str]) -> list[Result]:
     results = list(zip(requests, before, after, strict=True))
     widened = [(request, old, new) for request, old, new in results if new - old]
     assert not widened, describe(tenants, widened)
     narrowed = [(request, old, new) for request, old, new in results
-                if old - new and not deliberate_difference(tenants[request.holder.namespace], request, new)]
-    assert not narrowed, describe(tenants, narrowed)
+                if old - new and not deliberate_difference(tenants[request.holder.namespace], request, new, warned)]
+    assert not narrowed, f"{describe(tenants, narrowed)}\nWarnings: {sorted(warned)}"
     return results
 
 
@@ -71,11 +73,11 @@ def test_the_import_allows_nothing_that_was_refused_and_keeps_what_was_allowed(n
     file = save(bao)
     before, rates_before = observe(bao, requests, namespaces)
     bao.kill()
-    report_of(run_import(coffer, bao, file, "-format=json", *accepted))
+    report = report_of(run_import(coffer, bao, file, "-format=json", *accepted))
     coffer.keys = bao.keys
     after, rates_after = observe(coffer, requests, namespaces)
 
-    results = compare(tenants, requests, before, after)
+    results = compare(tenants, requests, before, after, {row["path"] for row in report["left_out"]})
     assert rates_after == rates_before, limits
 
     allowed = [request for request, old, new in results if old and new]
