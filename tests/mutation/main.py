@@ -95,6 +95,8 @@ def try_command(bug: Bug, program: Program) -> str | None:
         output = program.output_of(command.format(seed=seed, build=BUILD, python=PYTEST[0]), bug.parts())
         if found := [line.strip() for line in output.splitlines() if line.strip().startswith(tuple(bug.entry["finds"]))]:
             return found[0]
+        last_line = output.strip().rpartition("\n")[2]  # tells a command that broke from one that found nothing
+        print(f"{bug.name}\n  missed by a command that ended with: {last_line}")
     return None
 
 

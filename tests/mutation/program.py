@@ -83,8 +83,8 @@ class Program:
         run = functools.partial(subprocess.run, cwd=TREE, env=env, check=True)
         if not (BUILD / "build.ninja").exists():
             run(["cmake", "--preset", "test", "-DCMAKE_C_FLAGS_RELWITHDEBINFO=-O1 -g1"], stdout=subprocess.DEVNULL)
-        run(["ninja", "-C", BUILD, "--quiet", f"-j{os.cpu_count()}", "coffer", "coffer_sim", "tests/lib/preload/all",
-             *(f"test_{test}" for test in unit_tests)])
+        run(["ninja", "-C", BUILD, "--quiet", f"-j{os.cpu_count()}", "coffer", "coffer_sim", "coffer_digest",
+             "tests/lib/preload/all", *(f"test_{test}" for test in unit_tests)])
 
     def _environment(self, active: Collection[str]) -> dict[str, str]:
         return {"MUTANTS": " ".join(str(self.numbers[name]) for name in active), "COFFER_BIN": str(BUILD / "coffer")}
