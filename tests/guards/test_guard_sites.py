@@ -43,6 +43,7 @@ def test_an_expired_activation_token_is_refused(primary: Node) -> None:
 
 def test_the_secret_of_a_link_is_not_enough_to_demote_the_primary(primary: Node) -> None:
     send(primary, activation_token(primary), kind="activate", site="w" * 24, **LINK).ok(200)
+    promoted = {"id": "w" * 24, "role": "primary", "generation": 9, "promoted_ms": 1, "changed_ms": 1 << 50}
     for mac in "", "0" * 64:
-        send(primary, LINK, kind="announce", promotion={"generation": 9, "promoted_ms": 1, "mac": mac}).ok(200)
+        send(primary, LINK, kind="announce", sites=json.dumps([promoted]), mac=mac).ok(200)
         assert primary.root.read(f"{DR}/status").ok(200).data["mode"] == "primary"

@@ -123,11 +123,20 @@ def test_a_list_that_cannot_be_right_changes_nothing(node, text, why):
     node.wait_active()
 
 
+def writes_format_9(cluster: Cluster) -> bool:
+    """Deleting a user revokes its tokens only from that format on. Each new format needs another sign here."""
+    cluster.root.write("auth/userpass/users/ann", password="secret").ok(204)
+    token = cluster.root.write("auth/userpass/login/ann", password="secret").ok(200).auth["client_token"]
+    cluster.root.delete("auth/userpass/users/ann").ok(204)
+    return cluster.root.write("auth/token/lookup", token=token).status == 403
+
+
 def test_a_cluster_keeps_its_format_while_a_node_is_down_and_the_others_were_restarted(cluster: Cluster) -> None:
-    wait_for("there are namespaces", lambda: cluster.root.write("sys/namespaces/first").status == 200)
+    cluster.root.write("sys/auth/userpass", type="userpass").ok(204)
+    wait_for("the newest format is written", lambda: writes_format_9(cluster))
     cluster.kill_all()
     cluster.revive(*cluster.nodes[:2])
-    cluster.root.write("sys/namespaces/second").ok(200)
+    assert writes_format_9(cluster)
 
 
 @pytest.mark.needs_root
