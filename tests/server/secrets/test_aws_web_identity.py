@@ -25,7 +25,7 @@ from lib.strict_iam import StrictIam, error_response
 from lib.tenants import administrator
 from lib.web import Request, Response
 
-pytestmark = [pytest.mark.coffer_only, pytest.mark.sanitized]
+pytestmark = pytest.mark.coffer_only
 ACTION, AUDIENCE = "AssumeRoleWithWebIdentity", "sts.amazonaws.com"
 PAGE = (pathlib.Path(__file__).parents[3] / "docs/reference/engines.md").read_text()
 
@@ -111,6 +111,7 @@ def creds(client: Client, path: str = "aws") -> Answer:
     return client.read(f"{path}/creds/r")
 
 
+@pytest.mark.sanitized
 def test_a_mount_without_a_key_serves_many_clients_with_one_session(issuer: Node, sts: VerifyingSts, moto: Moto) -> None:
     root = issuer.root
     sts.trust(enable(root, sts, identity_token_ttl="10m"))
@@ -123,6 +124,7 @@ def test_a_mount_without_a_key_serves_many_clients_with_one_session(issuer: Node
     assert (shown["access_key"], shown["role_arn"], shown["identity_token_ttl"]) == ("", sts.role, 600)
 
 
+@pytest.mark.sanitized
 def test_the_session_is_replaced_shortly_before_its_end_and_used_while_sts_is_down(issuer: Node, sts: VerifyingSts) -> None:
     sts.trust(enable(issuer.root, sts, max_retries=0))
     creds(issuer.root).ok(200)
@@ -147,6 +149,7 @@ def test_a_seal_wipes_the_session(issuer: Node, sts: VerifyingSts) -> None:
     assert sts.count(ACTION) == 2
 
 
+@pytest.mark.sanitized
 def test_no_other_mount_namespace_or_client_gets_a_token_that_the_role_trusts(issuer: Node, sts: VerifyingSts) -> None:
     root = issuer.root
     sts.trust(enable(root, sts))
@@ -171,6 +174,7 @@ def test_no_other_mount_namespace_or_client_gets_a_token_that_the_role_trusts(is
     assert sts.refusal(ann.read("identity/oidc/token/r").ok(200).data["token"]) == "InvalidIdentityToken"
 
 
+@pytest.mark.sanitized
 def test_the_key_that_a_mount_is_tuned_to_signs_if_it_allows_the_audience(issuer: Node, sts: VerifyingSts) -> None:
     root = issuer.root
     sts.trust(enable(root, sts))
@@ -184,6 +188,7 @@ def test_the_key_that_a_mount_is_tuned_to_signs_if_it_allows_the_audience(issuer
     assert root.read("identity/oidc/.well-known/keys").json["keys"] == []
 
 
+@pytest.mark.sanitized
 def test_the_auth_method_looks_principals_up_as_its_role(issuer: Node, sts: VerifyingSts, moto: Moto) -> None:
     root = issuer.root
     root.write("sys/auth/aws", type="aws").ok(204)
@@ -194,6 +199,7 @@ def test_the_auth_method_looks_principals_up_as_its_role(issuer: Node, sts: Veri
     assert root.read("auth/aws/role/app").data["bound_iam_principal_id"] == [ann["UserId"]]
 
 
+@pytest.mark.sanitized
 def test_an_audience_needs_a_role_and_a_role_excludes_a_key(root: Client, unique: str) -> None:
     path, role = f"{unique}/config/root", {"role_arn": "arn:aws:iam::123456789012:role/r", "identity_token_audience": AUDIENCE}
     root.write(f"sys/mounts/{unique}", type="aws").ok(204)
