@@ -4,9 +4,10 @@ import {ask, orElse, read, write} from "./base/api.js";
 import {clockKnown, now} from "./base/clock.js";
 import {h, link} from "./base/dom.js";
 import {hasDrafts} from "./base/drafts.js";
+import {isUnsavedElsewhere} from "./base/elsewhere.js";
 import {icon, logo} from "./base/icons.js";
 import {inboxItem} from "./base/inbox.js";
-import {isUnsavedElsewhere, unsavedOnce} from "./base/once.js";
+import {unsavedOnce} from "./base/once.js";
 import {button, copier, countdown, counted, rather, sure} from "./base/parts.js";
 import {ifAllowed} from "./base/rights.js";
 import {homeOf, namespace, NOT_REVOKED, restart, revokeToken, session, wrappingTokens} from "./base/session.js";
@@ -131,9 +132,11 @@ async function leaveAndRevoke() {
 
 /** Asks about each thing that would end with the session. */
 async function confirmLosses() {
-  const unsaved = [...unsavedOnce(), ...await isUnsavedElsewhere() ? ["what another tab shows"] : []];
+  const unsaved = unsavedOnce();
   if (unsaved.length > 0) await sure("Log out, and lose what was shown only once?", {about: `You have not said that you saved ${unsaved.join(", or ")}.`, verb: "Log out"});
   if (hasDrafts()) await sure("Log out, and discard your unsaved changes?", {verb: "Log out"});
+  if (await isUnsavedElsewhere())
+    await sure("Log out, and lose what is unsaved in another tab?", {about: "It has unsaved changes, or something that was shown only once.", verb: "Log out"});
   if (wrappingTokens.count() > 0)
     await sure(`Log out, and give up ${counted(wrappingTokens.count(), "request")} for approval?`, {about: "Only this session can collect the answer, unless you have copied the wrapping token.", verb: "Log out"});
 }

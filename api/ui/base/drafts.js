@@ -5,7 +5,7 @@
 // Drafts belong to the person who typed them, and so does what was shown once: another person's login discards both.
 import {again, h} from "./dom.js";
 import {announce, clearMessages} from "./messages.js";
-import {forgetOnce, tray} from "./once.js";
+import {forgetOnce, lockTray} from "./once.js";
 import {session} from "./session.js";
 
 const kept = new Map(); // "address name" → element
@@ -55,7 +55,7 @@ export function changePerson(person) {
     clearMessages();
   }
   owner = person ?? owner;
-  tray.classList.toggle("locked", owner !== person);
+  lockTray(owner !== person);
 }
 
 /** Puts saved drafts back into the page. A page that the token may not see has no form, and so shows no draft. */

@@ -5,21 +5,27 @@
 import {h} from "./dom.js";
 import {session} from "./session.js";
 
-/** The tray is shown above every page. With the class "locked", it hides what was obtained with a login. */
+/** The tray is shown above every page. */
 export const tray = h("div", {className: "tray"});
 
-const unsaved = new Map(); // guarded element → {what: its name in a sentence, release: frees its lock}
+const unsaved = new Map(); // guarded element → its name in a sentence
+let isLocked = false;
 
-// A logout reloads every tab that is logged in. So such a tab takes a Web Lock for each unsaved thing, which the other tabs can
-// see, and which the browser frees when the tab closes.
-const LOCK_PREFIX = "unsaved ", OWN_LOCK = `${LOCK_PREFIX}${Math.random()}`;
+const isPersonal = element => element.dataset.once === "personal"; // obtained with a login
+const belongsInTray = element => element && !(isLocked && isPersonal(element));
 
-/** Moves guarded elements that were removed from the page into the tray, and drops the tray's entries that are saved. */
+/** Moves guarded elements that were removed from the page into the tray, and drops the tray's entries that are saved or locked. */
 function rescue() {
-  for (const fold of tray.querySelectorAll(":scope > details:not(:has([data-once]))")) fold.remove();
-  for (const [element, {what}] of unsaved)
-    if (!element.isConnected && !tray.contains(element))
+  for (const fold of [...tray.children]) if (!belongsInTray(fold.querySelector("[data-once]"))) fold.remove();
+  for (const [element, what] of unsaved)
+    if (belongsInTray(element) && !element.isConnected && !tray.contains(element))
       tray.append(h("details", {className: "notice warn"}, h("summary", null, `Not saved yet, and shown only once: ${what}`), element));
+}
+
+/** A locked tray leaves out what was obtained with a login. Hiding that would not do: anybody can read or save a page's source. */
+export function lockTray(locked) {
+  isLocked = locked;
+  rescue();
 }
 
 const removals = new MutationObserver(rescue);
@@ -27,7 +33,6 @@ const removals = new MutationObserver(rescue);
 /** Ends the guard of the shownOnce() element around `node`. */
 export function markSaved(node) {
   const element = node.closest("[data-once]");
-  unsaved.get(element)?.release();
   if (!unsaved.delete(element)) return;
   element.removeAttribute("data-once");
   element.querySelector(":scope > .once")?.remove();
@@ -38,8 +43,7 @@ export function markSaved(node) {
 /** Guards content that has its own way to call markSaved(). what: its name in a sentence, "the private key of shop.example.com". */
 export function guarded(what, ...content) {
   const element = h("div", {"data-once": session.token ? "personal" : "anonymous"}, content);
-  const saved = new Promise(release => unsaved.set(element, {what, release}));
-  if (session.token) navigator.locks?.request(OWN_LOCK, {mode: "shared"}, () => saved);
+  unsaved.set(element, what);
   removals.observe(document.body, {childList: true, subtree: true});
   setTimeout(rescue); // the user may have left the page before the server answered
   return element;
@@ -53,14 +57,11 @@ export const shownOnce = (what, ...content) => guarded(what, content, h("div", {
 export const replaceResult = (place, ...content) => place.replaceChildren(...h("div", null, content, [...place.querySelectorAll("[data-once]")]).childNodes);
 
 /** Returns the names of the guarded elements that are not saved yet. */
-export const unsavedOnce = () => [...unsaved.values()].map(({what}) => what);
-
-/** Resolves to whether a logout would discard something in another tab. Browsers have Web Locks only with HTTPS or on localhost. */
-export const isUnsavedElsewhere = async () => (await navigator.locks?.query())?.held.some(({name}) => name.startsWith(LOCK_PREFIX) && name !== OWN_LOCK);
+export const unsavedOnce = () => [...unsaved.values()];
 
 /** Discards the guarded elements that were obtained with a login. */
 export function forgetOnce() {
-  for (const element of [...unsaved.keys()].filter(one => one.dataset.once === "personal")) {
+  for (const element of [...unsaved.keys()].filter(isPersonal)) {
     markSaved(element);
     element.remove();
   }

@@ -99,22 +99,38 @@ def test_a_private_key_outlasts_other_requests_and_pages_until_it_is_saved(site:
     assert "PRIVATE KEY" not in content(inside)
 
 
-def test_a_logout_asks_while_another_tab_has_an_unsaved_key_and_not_once_it_is_saved(site: Node, inside: Browser) -> None:
-    site.root.write("sys/mounts/elsewhere", type="pki").ok()
-    visit(inside, "#/paths/elsewhere/?at=/keys/generate/exported")
-    inside.fill(key_type="ec")
-    inside.press("Generate")
-    inside.sees("I have saved it")
+def leave_a_key(site: Node, browser: Browser, name: str) -> str:
+    site.root.write(f"sys/mounts/{name}", type="pki").ok()
+    visit(browser, f"#/paths/{name}/?at=/keys/generate/exported")
+    browser.fill(key_type="ec")
+    browser.press("Generate")
+    browser.sees("I have saved it")
+    return "I have saved it"
+
+
+def leave_a_draft(_site: Node, browser: Browser, name: str) -> str:
+    visit(browser, "#/kv/secret/?new=1")
+    browser.fill(path=name)
+    browser.fill_labelled("Key", "pin")
+    return "Save"
+
+
+@pytest.mark.parametrize("leave", [leave_a_key, leave_a_draft])
+def test_a_logout_asks_while_another_tab_has_something_unsaved_and_not_once_it_is_saved(
+        site: Node, inside: Browser, unique: str, leave: Callable[[Node, Browser, str], str]) -> None:
+    saving_button = leave(site, inside, unique)
     first = inside.driver.current_window_handle
     inside.driver.switch_to.new_window("tab")
     second = inside.driver.current_window_handle
     try:
         inside.open(f"{site.address}/ui/")
         inside.press("Log out")
-        inside.confirm("Cancel", "what another tab shows")
+        inside.confirm("Cancel", "unsaved in another tab")
         inside.driver.switch_to.window(first)
-        assert "PRIVATE KEY" in content(inside)
-        inside.press("I have saved it")
+        assert asks_before_reload(inside)
+        inside.press(saving_button)
+        wait_for("it is saved", lambda: not asks_before_reload(inside))
+        inside.waits()
         inside.driver.switch_to.window(second)
         inside.press("Log out")
         inside.sees("Log in to Coffer")
@@ -215,6 +231,25 @@ def test_a_draft_and_a_key_are_not_shown_to_the_next_person(site: Node, browser:
     browser.sees("Path in secret/")
     assert browser.driver.find_element("name", "path").get_attribute("value") == ""
     assert "client_token" not in content(browser) and not asks_before_reload(browser)
+
+
+@pytest.mark.parametrize("pages", [[], ["#/policies/"]], ids=["on its page", "in the tray"])
+def test_an_unsaved_token_is_not_in_the_login_pages_source_and_returns_with_its_person(site: Node, browser: Browser, pages: list[str]) -> None:
+    token = token_of(site, "ann", ALL)
+    log_in(site, browser, token, "#/kv/secret/app/db")
+    browser.press("Hand over once")
+    browser.sees("Send this token")
+    handed_over = browser.driver.find_element("css selector", ".notice pre").text
+    for page in pages:
+        visit(browser, page)
+    site.root.write("auth/token/revoke", token=token).ok()
+    visit(browser, "#/secrets/")
+    browser.sees("Your session has ended")
+    assert handed_over not in browser.driver.page_source and asks_before_reload(browser)
+    browser.fill(method="Tokens", token=token_of(site, "ann", ALL))
+    browser.press("Log in")
+    browser.sees("shown only once: the token that hands over secret/app/db")
+    assert handed_over in content(browser)
 
 
 def test_a_secret_that_was_opened_between_two_sessions_outlasts_the_next_login(site: Node, browser: Browser) -> None:

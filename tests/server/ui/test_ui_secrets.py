@@ -292,3 +292,15 @@ def test_pressing_enter_twice_destroys_no_version(site: Node, inside: Browser) -
     inside.type("\n")
     inside.waits()
     assert site.root.read("secret/data/twice").ok(200).data["data"] == {"a": "1"}
+
+
+def test_a_key_that_is_typed_twice_is_refused(site: Node, inside: Browser, unique: str) -> None:
+    visit(inside, "#/kv/secret/?new=1")
+    inside.fill(path=unique)
+    inside.fill_labelled("Key", "pin")
+    for key in ("other", "pin"):
+        inside.press("Add a field")
+        inside.type(key)
+    inside.press("Save")
+    inside.sees('The key "pin" appears twice.')
+    site.root.read(f"secret/data/{unique}").ok(404)

@@ -6,7 +6,7 @@ import {secretsBelow} from "../../base/finder.js";
 import {longTable} from "../../base/list.js";
 import {announce} from "../../base/messages.js";
 import {button, counted, notice, sure} from "../../base/parts.js";
-import {failuresOf} from "./store.js";
+import {failuresOf} from "./bulk.js";
 
 async function deleteFolder(store, folder) {
   const name = store.mount + folder, told = {hidden: 0}, paths = await secretsBelow(store, folder, told);

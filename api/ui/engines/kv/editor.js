@@ -90,7 +90,7 @@ function asFields(data) {
   return {element: h("div", null, rows, h("div", {className: "actions"}, more, importer(rows))), read() {
     const given = [...rows.children].map(one => one.read()).filter(([name, value]) => name !== "" || value !== "");
     const names = given.map(([name]) => name);
-    const twice = names.find((name, n) => names.indexOf(name) !== n);
+    const twice = [...Map.groupBy(names, String).values()].find(same => same.length > 1)?.[0];
     if (names.includes("")) throw new Error("One of the values has no key.");
     if (given.some(([name, value]) => /=./.test(name) && value === "" && !Object.hasOwn(data, name)))
       throw new Error('A key looks like NAME=value. Keys are not secret: put the value under "Value".');

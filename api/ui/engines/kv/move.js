@@ -8,8 +8,8 @@ import {text} from "../../base/inputs.js";
 import {longTable} from "../../base/list.js";
 import {announce} from "../../base/messages.js";
 import {counted, head, notice, sure} from "../../base/parts.js";
+import {failuresOf} from "./bulk.js";
 import {trail} from "./folder.js";
-import {failuresOf} from "./store.js";
 
 const ABOUT = "Applications and policies that use the old path have to be changed.";
 

@@ -87,17 +87,3 @@ class Versioned extends Plain {
 
 /** Returns the store for a mount such as "secret/", given its entry from sys/internal/ui/mounts. */
 export const storeAt = (mount, {type, options}) => (type === "kv" && options?.version === "2" ? new Versioned(mount) : new Plain(mount));
-
-/**
- * Calls work(path) for each secret, and returns [[path, message]] for the failures. Any error other than 400, 403 or 404 stops
- * the remaining work.
- */
-export async function failuresOf(paths, work) {
-  let stop = null;
-  const failures = await each(paths, async path => {
-    const error = stop ?? await work(path).then(() => null, failure => failure);
-    if (error && ![400, 403, 404].includes(error.status)) stop = error;
-    return error && [path, error.message];
-  });
-  return failures.filter(Boolean);
-}
