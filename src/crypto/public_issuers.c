@@ -78,15 +78,21 @@ static bool pins_path(const char *pattern)
     return false;
 }
 
-/* In "key:value:key:value", one of the pairs before the first '*' must spell out the owner. */
+/*
+ * In "key:value:key:value", one of the pairs before the first '*' must spell out the owner. A value may look like a
+ * key, as in "environment:enterprise", and "pull_request" has no value.
+ */
 static bool has_owner_pair(const struct public_issuer *issuer, const char *pattern)
 {
+    bool is_key = true;
     for (size_t length; pattern[length = strcspn(pattern, ":*")] == ':'; pattern += length + 1) {
         const char *value = pattern + length + 1;
-        char key[64];
-        snprintf(key, sizeof key, "%.*s", (int)length, pattern);
-        if ((strcmp(key, "repo") == 0 || has_word(issuer->owner_claims, key)) && value[strcspn(value, ":/@*")] != '*')
+        char word[64];
+        snprintf(word, sizeof word, "%.*s", (int)length, pattern);
+        bool names_owner = strcmp(word, "repo") == 0 || has_word(issuer->owner_claims, word);
+        if (is_key && names_owner && value[strcspn(value, ":/@*")] != '*')
             return true;
+        is_key = !is_key || strcmp(word, "pull_request") == 0;
     }
     return false;
 }

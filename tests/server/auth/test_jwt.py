@@ -515,7 +515,8 @@ def test_a_role_for_a_public_issuer_is_written_only_if_it_names_an_owner(root: C
 @pytest.mark.coffer_only
 def test_a_github_subject_counts_only_if_one_of_its_pairs_names_an_owner(root: Client, unique: str) -> None:
     mount, role = trust(root, unique, new_key(), bound_issuer=GITHUB), {"role_type": "jwt", "user_claim": "sub"}
-    loose = ["environment:prod", "ref:refs/heads/main", "pull_request", "actor:ann", "job_workflow_ref:acme/ci/deploy.yml@main", "myrepo:acme/shop"]
+    loose = ["environment:prod", "ref:refs/heads/main", "pull_request", "actor:ann", "job_workflow_ref:acme/ci/deploy.yml@main", "myrepo:acme/shop",
+             "environment:enterprise", "environment:repo", "environment:pull_request"]
     tight = ["repo:acme/shop", "repository_owner:acme", "repository_id:74"]
     for count in 1, 2:
         for pairs in itertools.permutations(loose + tight, count):
