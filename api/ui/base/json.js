@@ -13,15 +13,6 @@ export const textOf = value => (typeof value === "string" ? value : JSON.stringi
 
 export const isSame = (a, b) => JSON.stringify(a ?? null) === JSON.stringify(b ?? null);
 
-/** Parses what a user has typed. The error says that JSON was expected. */
-export function parseTyped(text) {
-  try {
-    return parse(text);
-  } catch (error) {
-    throw new Error(`This is not valid JSON: ${error.message}`);
-  }
-}
-
 const isObject = of => typeof of === "object" && of !== null && !Array.isArray(of) && !JSON.isRawJSON?.(of);
 
 /** Returns the JSON merge patch (RFC 7396) that turns `before` into `after`. Throws if there is none. */

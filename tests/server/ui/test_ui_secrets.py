@@ -304,3 +304,23 @@ def test_a_key_that_is_typed_twice_is_refused(site: Node, inside: Browser, uniqu
     inside.press("Save")
     inside.sees('The key "pin" appears twice.')
     site.root.read(f"secret/data/{unique}").ok(404)
+
+
+def test_json_is_refused_only_if_one_object_has_a_key_twice(site: Node, inside: Browser, unique: str) -> None:
+    site.root.write(f"secret/data/{unique}", data={"a": 1}).ok()
+    visit(inside, f"#/kv/secret/{unique}")
+    inside.press("Edit")
+
+    def save(text: str) -> None:
+        inside.waits()
+        inside.driver.execute_script("""const area = document.querySelector("textarea[aria-label=JSON]");
+            area.value = arguments[0];
+            area.dispatchEvent(new Event("input", {bubbles: true}));""", text)
+        inside.press("Save")
+
+    for key, text in {"a": '{"a": 1, "a" : 2}', "b": r'{"b": {"x": 1}, "\u0062": 2}', "c": '{"x": [{"c": "}", "c": 2}]}'}.items():
+        save(text)
+        inside.sees(f'The key "{key}" appears twice.')
+    save(r'{"a": "a", "b": {"a": "\"a\": {", "c": "\\"}, "c": [{"a": 1}, {"a": 2}]}')
+    inside.sees("Version 2")
+    assert site.root.read(f"secret/data/{unique}").ok(200).data["data"] == {"a": "a", "b": {"a": '"a": {', "c": "\\"}, "c": [{"a": 1}, {"a": 2}]}

@@ -4,8 +4,9 @@ import {blanksWarning} from "../../base/blanks.js";
 import {h} from "../../base/dom.js";
 import {icon} from "../../base/icons.js";
 import {withLineEnds} from "../../base/inputs.js";
-import {keepsNumbers, parseTyped} from "../../base/json.js";
+import {keepsNumbers} from "../../base/json.js";
 import {counted, notice} from "../../base/parts.js";
+import {parseTyped} from "../../base/typed_json.js";
 import {parseDotenv} from "./dotenv.js";
 
 /**

@@ -2,7 +2,8 @@
 // Generates the inputs for an operation from its OpenAPI schemas.
 import {h} from "../../base/dom.js";
 import {check, choices, durationText, exactText, folded, select, textArea, textAreas, withLineEnds} from "../../base/inputs.js";
-import {parse, parseTyped, textOf} from "../../base/json.js";
+import {parse, textOf} from "../../base/json.js";
+import {parseTyped} from "../../base/typed_json.js";
 import {existing} from "./pickers.js";
 import {labelOf, mainFields} from "./wording.js";
 

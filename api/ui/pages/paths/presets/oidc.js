@@ -2,7 +2,8 @@
 // Presets for single sign-on, JWT logins and Coffer's own OIDC provider.
 import {h} from "../../../base/dom.js";
 import {lines, select, textArea} from "../../../base/inputs.js";
-import {parseTyped, textOf} from "../../../base/json.js";
+import {textOf} from "../../../base/json.js";
+import {parseTyped} from "../../../base/typed_json.js";
 
 export const redirectsOf = mount => ({"The web UI": `${location.origin}/ui/vault/${mount}oidc/callback`, "The command line": "http://localhost:8250/oidc/callback"});
 
