@@ -117,6 +117,7 @@ static const struct {
     {0, "wrong version number", has_no_address,
      "no address is set, so https://127.0.0.1:8200 was used. For a server in dev mode, run: export "
      "VAULT_ADDR=http://127.0.0.1:8200"},
+    {0, "wrong version number", NULL, "the server uses http://, not https://. Change VAULT_ADDR or -address."},
     {0, "onnect", has_no_address,
      "no address is set, and nothing answers at https://127.0.0.1:8200. Set VAULT_ADDR to the server's address. A node "
      "of a new cluster may still wait for its peers: see \"journalctl -u coffer\"."},
@@ -126,7 +127,6 @@ static const struct {
      "\"coffer operator site status\" at the other site shows one."},
     {0, "onnect", NULL, "check that the server is running, and that VAULT_ADDR or -address is right."},
     {0, "resolve host", NULL, "set VAULT_ADDR or -address to the address of the server."},
-    {0, "wrong version number", NULL, "the server uses http://, not https://. Change VAULT_ADDR or -address."},
     {0, "subject name", NULL,
      "the server's certificate is valid for other names. Use one of them in VAULT_ADDR, or set VAULT_TLS_SERVER_NAME "
      "to it."},
