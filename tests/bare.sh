@@ -4,7 +4,7 @@
 # they compile with Debian's GCC, as releases do.
 #
 #   sh tests/bare.sh                        both commands in bookworm (Debian 12), trixie (13; the tests run without root) and other
-#   sh tests/bare.sh trixie 'COMMAND'       one command in one of them
+#   sh tests/bare.sh trixie 'COMMAND'       one command in one of them, with Go and Node.js too, which the longer tests need
 #
 # "other" is Debian 13 under another name.
 #
@@ -30,11 +30,20 @@ try_without_root() {
     try "$1" "rm -rf build && useradd -m developer && chown -R developer . && setpriv --reuid developer --regid developer --clear-groups env HOME=/home/developer sh tests/run.sh"
 }
 
-add_tools() {
-    micromamba create -q -y -p "$DIR/$1/opt/tools" --relocate-prefix /opt/tools -c conda-forge cmake=4.4 python=3.15
-    for tool in cmake ctest cpack python3; do
-        ln -s "/opt/tools/bin/$tool" "$DIR/$1/usr/local/bin/"
+# add_from_conda RELEASE FOLDER 'PACKAGE …' 'PROGRAM …'
+add_from_conda() {
+    # shellcheck disable=SC2086
+    micromamba create -q -y -p "$DIR/$1$2" --relocate-prefix "$2" -c conda-forge $3
+    for program in $4; do
+        ln -s "$2/bin/$program" "$DIR/$1/usr/local/bin/"
     done
+}
+
+# Go is a copy of this system's, since conda-forge's is too old.
+add_test_tools() {
+    add_from_conda "$1" /opt/node nodejs=26 "node npm npx"
+    cp -RL "$(go env GOROOT)" "$DIR/$1/opt/go"
+    ln -s /opt/go/bin/go /opt/go/bin/gofmt "$DIR/$1/usr/local/bin/"
 }
 
 make_other() {
@@ -46,10 +55,11 @@ main() {
     use_roots
     for release in ${1:-bookworm trixie other}; do
         if [ "$release" = other ]; then make_other; else make_root "$release"; fi
-        add_tools "$release"
+        add_from_conda "$release" /opt/tools "cmake=4.4 python=3.15" "cmake ctest cpack python3"
         mkdir -p "$DIR/$release/coffer"
         git archive HEAD | tar -C "$DIR/$release/coffer" -xf -
         if [ $# -ge 2 ]; then
+            add_test_tools "$release"
             try "$release" "$2"
         else
             try "$release" "sh deploy/quickstart.sh"

@@ -56,7 +56,7 @@ make_root() {
 # run_in NAME COMMAND [ARGUMENT …]: runs the command in its own PID and mount namespaces, so that its leftover processes and
 # mounts end with it. With ALONE=--net, it also gets its own loopback and no other network.
 run_in() {
-    settings=$(env | grep -E '^(PIP_|[a-zA-Z]+_proxy=)' | tr '\n' ' ' || true)
+    settings=$(env | grep -E '^(PIP_|NODE_EXTRA_CA_CERTS=|[a-zA-Z]+_proxy=)' | tr '\n' ' ' || true)
     ROOT=$DIR/$1
     export ROOT
     shift
@@ -67,8 +67,10 @@ run_in() {
         mount -t proc proc "$ROOT/proc"
         mount --rbind /dev "$ROOT/dev"
         mount -t sysfs -o ro sys "$ROOT/sys"
+        cd "$ROOT"
+        mount --move . / # chroot alone is undone when a test enters a mount namespace
         settings=$1
         shift
         exec env -i PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin HOME=/root LANG=C.UTF-8 $settings \
-            chroot "$ROOT" "$@"' sh "$settings" "$@" </dev/null
+            chroot . "$@"' sh "$settings" "$@" </dev/null
 }

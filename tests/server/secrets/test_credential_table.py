@@ -2,6 +2,8 @@
 """The rows of docs/reference/credentials.md that need another server: sshd, PostgreSQL, or a web and a name server for ACME."""
 import contextlib
 import getpass
+import ipaddress
+import itertools
 import os
 import pathlib
 import subprocess
@@ -31,7 +33,7 @@ class Host:
 
     def __init__(self, folder: pathlib.Path) -> None:
         self.folder, self.port, self.clock = folder, settings.free_port(), Faults(folder)
-        self.key, self.trusted = folder / "key", folder / "trusted"
+        self.key, self.trusted, self.attempts = folder / "key", folder / "trusted", itertools.count()
         subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", self.key], check=True)
         subprocess.run(["ssh-keygen", "-q", "-k", "-f", folder / "revoked.krl"], check=True)
         options = {"ListenAddress": f"127.0.0.1:{self.port}", "HostKey": self.key, "TrustedUserCAKeys": self.trusted,
@@ -47,8 +49,9 @@ class Host:
         subprocess.run([openssh.DEPLOY / "coffer-fetch-krl", url], env=env, capture_output=True, check=False)
 
     def admits(self, certificate: pathlib.Path) -> bool:
+        source = ipaddress.IPv4Address("127.1.0.1") + next(self.attempts)  # since 9.8, sshd blocks an address after a few refusals
         options = (f"CertificateFile={certificate}", "IdentitiesOnly=yes", "BatchMode=yes", "StrictHostKeyChecking=no",
-                   "UserKnownHostsFile=/dev/null")
+                   "UserKnownHostsFile=/dev/null", f"BindAddress={source}")
         done = subprocess.run(["ssh", "-F", "none", "-i", self.key, "-p", str(self.port), *(f"-o{option}" for option in options),
                                "127.0.0.1", "true"], stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
         assert done.returncode == 0 or "Permission denied" in done.stderr, done.stderr
