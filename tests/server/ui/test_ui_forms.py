@@ -224,3 +224,14 @@ def test_deleting_from_the_form_of_a_secrets_metadata_says_that_all_versions_go(
     inside.type_in_dialog("secret/metadata/doomed\n")
     inside.sees("was deleted.")
     site.root.read("secret/metadata/doomed").refused(404)
+
+
+def test_json_with_a_repeated_key_is_refused_in_a_field_of_mixed_type(site: Node, inside: Browser, unique: str) -> None:
+    site.root.write(f"sys/mounts/{unique}", type="pki").ok()
+    site.root.write(f"{unique}/roles/r", allow_any_name=True).ok()
+    visit(inside, f"#/paths/{unique}/?at=/roles/{{name}}&name=r")
+    inside.driver.execute_script("for (const fold of document.querySelectorAll('main details')) fold.open = true")
+    inside.fill(policy_identifiers='[{"oid": "1.2.3", "oid": "1.2.4"}]')
+    inside.press("Save")
+    inside.sees('The key "oid" appears twice.')
+    assert not site.root.read(f"{unique}/roles/r").ok(200).data["policy_identifiers"]

@@ -21,14 +21,17 @@ const lines = text => text.split("\n").filter(line => line !== "");
 /** Converts a value to an array. A read returns some lists as one comma-separated string. */
 const itemsOf = list => (typeof list === "string" ? list.split(/\s*,\s*/).filter(Boolean) : [list ?? []].flat());
 
-/** Reads a field of mixed type: a JSON list or object is parsed, and anything else stays text. */
-function anyOf(text) {
+function isJson(text) {
   try {
-    return /^\s*[[{]/.test(text) ? parse(text) : text;
+    parse(text);
+    return true;
   } catch {
-    return text;
+    return false;
   }
 }
+
+/** Reads a field of mixed type: a JSON list or object is parsed, and anything else stays text. */
+const anyOf = text => (/^\s*[[{]/.test(text) && isJson(text) ? parseTyped(text) : text);
 
 function pairOf(line) {
   const [, name, value] = /^([^=]+)=(.*)$/s.exec(line) ?? [];
