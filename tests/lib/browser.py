@@ -157,7 +157,7 @@ class Browser:
 
     def type_in_dialog(self, text: str) -> None:
         """Waits for the dialog, which may open only after a request."""
-        wait_for("a dialog's input has the focus", lambda: self._poll("return document.activeElement.matches('dialog[open] input')"), timeout=HANG_S)
+        self._wait("a dialog's input has the focus", lambda: self._poll("return document.activeElement.matches('dialog[open] input')"))
         self.type(text)
 
     def complaints(self):

@@ -80,9 +80,9 @@ def rules(capabilities: dict[str, str]) -> str:
 
 
 # Clears the page, and reports whether the tab can be reused: it must show this site's UI and hold nothing unsaved of other pages.
-# After a logout, its reload may still be to come.
+# After a logout, its reload may still be to come; and a button that is still at work may render the next test's page again.
 RESET = """const [address, done] = arguments;
-    if (location.href.split("#")[0] !== address || sessionStorage.getItem("loggedOut")) return done(false);
+    if (location.href.split("#")[0] !== address || sessionStorage.getItem("loggedOut") || document.querySelector("[aria-busy]")) return done(false);
     document.querySelector("dialog")?.close();
     document.querySelector(".messages")?.replaceChildren();
     document.querySelector("main").replaceChildren();
