@@ -8,6 +8,7 @@
 
 #include "aws/client_private.h"
 #include "aws/identity.h"
+#include "aws/signature.h"
 #include "base/clock.h"
 #include "base/job.h"
 #include "base/json_text.h"
@@ -221,28 +222,30 @@ void aws_client_free(struct aws_client *client)
 
 /* ---- One attempt, and several ---- */
 
-static struct curl_slist *headers_of(const struct message *message)
+static struct aws_request request_of(const struct message *message, const struct aws_target *target)
 {
-    struct curl_slist *headers = NULL;
-    char target[64];
+    struct aws_request request = {
+        .method = "POST", .url = target->url, .region = target->region, .service = target->service};
+    char action[64];
+    aws_hash(message->body.data, message->body.len, request.body_hash);
     if (message->service != AWS_KMS) {
-        aws_add_header(&headers, "Content-Type", "application/x-www-form-urlencoded; charset=utf-8");
-        return headers;
+        aws_add_header(&request, "Content-Type", "application/x-www-form-urlencoded; charset=utf-8");
+        return request;
     }
-    snprintf(target, sizeof target, "TrentService.%s", message->action);
-    aws_add_header(&headers, "Content-Type", "application/x-amz-json-1.1");
-    aws_add_header(&headers, "X-Amz-Target", target);
-    return headers;
+    snprintf(action, sizeof action, "TrentService.%s", message->action);
+    aws_add_header(&request, "Content-Type", "application/x-amz-json-1.1");
+    aws_add_header(&request, "X-Amz-Target", action);
+    return request;
 }
 
 static CURLcode perform(struct aws_client *client, const struct message *message, const struct aws_target *target)
 {
     const struct aws_keys keys = {buf_str(&client->access_key), buf_str(&client->secret_key), buf_str(&client->token),
                                   0};
-    struct curl_slist *headers = headers_of(message);
+    struct aws_request request = request_of(message, target);
     CURL *curl = client->curl;
-    aws_sign(curl, target, &keys, &headers);
-    curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
+    aws_sign(&request, &keys);
+    curl_easy_setopt(curl, CURLOPT_HTTPHEADER, request.headers);
     curl_easy_setopt(curl, CURLOPT_URL, target->url);
     curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE, (long)message->body.len);
     curl_easy_setopt(curl, CURLOPT_POSTFIELDS, message->body.data);
@@ -250,7 +253,7 @@ static CURLcode perform(struct aws_client *client, const struct message *message
     curl_easy_setopt(curl, CURLOPT_FRESH_CONNECT, message->is_once ? 1L : 0L);
     CURLcode code = curl_call_perform(curl);
     curl_easy_setopt(curl, CURLOPT_HTTPHEADER, NULL);
-    curl_slist_free_all(headers);
+    curl_slist_free_all(request.headers);
     return code;
 }
 

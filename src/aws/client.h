@@ -94,7 +94,8 @@ int aws_client_sleep(struct aws_client *client, int64_t ms) MUST_CHECK;
 /* Where a call goes and for which region it is signed. Out of an account alone, so that tests can see it. */
 struct aws_target {
     char url[512];
-    char signing[128];     /* "aws:amz:us-east-1:iam" */
+    char region[48];
+    const char *service;   /* static: "iam" */
     int64_t not_before_ms; /* steady clock: the end of its last Retry-After */
 };
 int aws_target_of(const struct aws_account *account, enum aws_service service, struct aws_target *ret,

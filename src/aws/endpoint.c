@@ -78,8 +78,7 @@ static void target_iam(const char *endpoint, const char *region, struct aws_targ
     else
         snprintf(url, sizeof url, "https://iam.%s.%s", partition->home, partition->domain);
     put_url(first_of(endpoint, NULL, url), ret);
-    snprintf(ret->signing, sizeof ret->signing, "aws:amz:%s:iam",
-             *endpoint == '\0' || is_of_aws(region) ? partition->home : region);
+    snprintf(ret->region, sizeof ret->region, "%s", *endpoint == '\0' || is_of_aws(region) ? partition->home : region);
 }
 
 /* AWS's own host of a regional service. https://docs.aws.amazon.com/sdkref/latest/guide/feature-endpoints.html */
@@ -101,7 +100,7 @@ static void target_regional(const struct aws_account *account, const char *servi
     char host[HOST_MAX];
     put_regional_host(account, service, region, host);
     put_url(first_of(endpoint, NULL, host), ret);
-    snprintf(ret->signing, sizeof ret->signing, "aws:amz:%s:%s", region, service);
+    snprintf(ret->region, sizeof ret->region, "%s", region);
 }
 
 int aws_target_of(const struct aws_account *account, enum aws_service service, struct aws_target *ret, struct err *err)
@@ -121,6 +120,7 @@ int aws_target_of(const struct aws_account *account, enum aws_service service, s
                        all[service].setting);
     if (!is_region(region))
         return err_set(err, ERR_INVALID, "the region is not an AWS region's name");
+    ret->service = all[service].name;
     if (service == AWS_IAM)
         target_iam(endpoint, region, ret);
     else

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * identity.h — how every caller of AWS finds its credentials and region, and signs with them. The endpoint comes from
- * aws_target_of(). Threads: any; functions may block on STS or a metadata service.
+ * identity.h — how every caller of AWS finds its credentials and region. The endpoint comes from aws_target_of().
+ * Threads: any; functions may block on STS or a metadata service.
  */
 #ifndef COFFER_AWS_IDENTITY_H
 #define COFFER_AWS_IDENTITY_H
@@ -37,10 +37,6 @@ const char *aws_region_find(struct arena *arena);
 
 /* As curl_call_new(), but the handle also trusts the CAs in AWS_CA_BUNDLE. */
 CURL *aws_curl_new(struct host_access host, const char *url, long connect_ms, long total_ms, struct buf *answer);
-/* Appends a header to a list of libcurl. */
-void aws_add_header(struct curl_slist **headers, const char *name, const char *value);
-/* Makes the handle sign for the target. The session token is appended to the headers, which the caller must set. */
-void aws_sign(CURL *curl, const struct aws_target *target, const struct aws_keys *keys, struct curl_slist **headers);
 
 /* A call of STS that returns a session of a role. */
 struct aws_role {

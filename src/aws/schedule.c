@@ -22,7 +22,7 @@ int aws_enter(struct target_caller *caller, const char *key_id, const struct aws
 {
     const char *address = strstr(endpoint->url, "://") + 3;
     struct buf name = BUF_INIT;
-    buf_printf(&name, "%s:", strrchr(endpoint->signing, ':') + 1);
+    buf_printf(&name, "%s:", endpoint->service);
     put_account(&name, key_id);
     buf_printf(&name, "@%.*s", (int)strlen(address) - 1, address); /* without the trailing slash */
     const struct target_spec spec = {

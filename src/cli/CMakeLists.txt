@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 coffer_layer(coffer_cli
-    SOURCES client/advice.c client/api.c client/aws_sign.c client/callback.c command/audit.c command/autopilot.c cli.c commands.c help/complete.c help/complete_install.c
+    SOURCES client/advice.c client/api.c client/callback.c command/audit.c command/autopilot.c cli.c commands.c help/complete.c help/complete_install.c
             data_args.c help/help.c home.c command/generate_root.c command/debug.c command/import.c command/import_seal.c command/inspect.c command/keys.c command/kv.c
             command/kv_list.c command/kv_metadata.c command/kv_patch.c command/kv_place.c command/lease.c command/logical.c
             command/login.c command/login_aws.c command/login_browser.c help/man.c client/needed_policy.c command/monitor.c command/mounts.c command/namespace.c command/namespace_seal.c command/operator.c options.c

@@ -8,6 +8,7 @@
 
 #include "aws/echo.h"
 #include "aws/identity.h"
+#include "aws/signature.h"
 #include "http/curl.h"
 #include "base/clock.h"
 #include "base/encoding.h"
@@ -47,7 +48,7 @@ struct call {
     const struct s3_request *request;
     const struct action *action;
     CURL *curl;
-    struct curl_slist *headers;
+    struct aws_request http;
     off_t at;         /* of the file */
     curl_off_t moved; /* bytes in both directions */
     int64_t moved_ms, stalled_ms;
@@ -92,7 +93,7 @@ static int watch(void *arg, curl_off_t down_total, curl_off_t down, curl_off_t u
 
 static void add_header(struct call *call, const char *name, const char *value)
 {
-    aws_add_header(&call->headers, name, value);
+    aws_add_header(&call->http, name, value);
 }
 
 static int sign(struct call *call, struct err *err)
@@ -105,8 +106,11 @@ static int sign(struct call *call, struct err *err)
     int rc = aws_target_of(&account, AWS_S3, &target, err);
     if (rc == OK)
         rc = aws_account_keys(&arena, &account, NULL, &keys, err);
-    if (rc == OK)
-        aws_sign(call->curl, &target, &keys, &call->headers);
+    if (rc == OK) {
+        call->http.region = target.region;
+        call->http.service = target.service;
+        aws_sign(&call->http, &keys);
+    }
     arena_close(&arena);
     return rc;
 }
@@ -153,6 +157,7 @@ static void call_open(struct call *call)
     const struct s3_request *request = call->request;
     CURL *curl = call->curl = aws_curl_new(HOST_UNRESTRICTED, request->address, CONNECT_MS,
                                            request->file != NULL ? 0 : WITHOUT_FILE_MS, &call->answer);
+    call->http = (struct aws_request){.method = call->action->method, .url = request->address};
     call->stalled_ms = failpoint("s3.impatient")            ? TEST_STALLED_MS
                        : request->action == S3_ABORT_UPLOAD ? ABORT_STALLED_MS
                                                             : STALLED_MS;
@@ -165,7 +170,7 @@ static void call_open(struct call *call)
 static void call_close(struct call *call)
 {
     curl_call_free(call->curl);
-    curl_slist_free_all(call->headers);
+    curl_slist_free_all(call->http.headers);
     buf_close(&call->answer);
 }
 
@@ -238,7 +243,7 @@ static int read_answer(struct call *call, struct s3_answer *answer, struct err *
 
 static int perform(struct call *call, struct s3_answer *answer, struct err *err)
 {
-    curl_easy_setopt(call->curl, CURLOPT_HTTPHEADER, call->headers);
+    curl_easy_setopt(call->curl, CURLOPT_HTTPHEADER, call->http.headers);
     call->moved_ms = clock_steady_ms();
     CURLcode result = curl_call_perform(call->curl);
     if (result == CURLE_OK)
@@ -295,8 +300,8 @@ static void put_sums(struct call *call, struct sums *sums)
     unsigned len;
     if (EVP_DigestFinal_ex(sums->sha256, sum, &len) != 1)
         abort();
-    hex_encode(sum, len, text);
-    add_header(call, "x-amz-content-sha256", text);
+    hex_encode(sum, len, call->http.body_hash);
+    add_header(call, "x-amz-content-sha256", call->http.body_hash);
     if (sums->md5 == NULL)
         return;
     if (EVP_DigestFinal_ex(sums->md5, sum, &len) != 1)

@@ -182,28 +182,28 @@ static struct aws_account account_in(const char *region)
 }
 
 static void assert_target(const struct aws_account *account, enum aws_service service, const char *url,
-                          const char *signing)
+                          const char *region)
 {
     struct aws_target target;
     assert_int_equal(aws_target_of(account, service, &target, &err), OK);
     assert_string_equal(target.url, url);
-    assert_string_equal(target.signing, signing);
+    assert_string_equal(target.region, region);
 }
 
 static void regions_choose_endpoints(void **state)
 {
     (void)state;
     struct aws_account account = account_in("");
-    assert_target(&account, AWS_IAM, "https://iam.amazonaws.com/", "aws:amz:us-east-1:iam");
-    assert_target(&account, AWS_STS, "https://sts.us-east-1.amazonaws.com/", "aws:amz:us-east-1:sts");
+    assert_target(&account, AWS_IAM, "https://iam.amazonaws.com/", "us-east-1");
+    assert_target(&account, AWS_STS, "https://sts.us-east-1.amazonaws.com/", "us-east-1");
     account = account_in("eu-central-1");
-    assert_target(&account, AWS_IAM, "https://iam.amazonaws.com/", "aws:amz:us-east-1:iam");
-    assert_target(&account, AWS_STS, "https://sts.eu-central-1.amazonaws.com/", "aws:amz:eu-central-1:sts");
+    assert_target(&account, AWS_IAM, "https://iam.amazonaws.com/", "us-east-1");
+    assert_target(&account, AWS_STS, "https://sts.eu-central-1.amazonaws.com/", "eu-central-1");
     account = account_in("cn-northwest-1");
-    assert_target(&account, AWS_IAM, "https://iam.cn-north-1.amazonaws.com.cn/", "aws:amz:cn-north-1:iam");
-    assert_target(&account, AWS_STS, "https://sts.cn-northwest-1.amazonaws.com.cn/", "aws:amz:cn-northwest-1:sts");
+    assert_target(&account, AWS_IAM, "https://iam.cn-north-1.amazonaws.com.cn/", "cn-north-1");
+    assert_target(&account, AWS_STS, "https://sts.cn-northwest-1.amazonaws.com.cn/", "cn-northwest-1");
     account = account_in("us-gov-east-1");
-    assert_target(&account, AWS_IAM, "https://iam.us-gov.amazonaws.com/", "aws:amz:us-gov-west-1:iam");
+    assert_target(&account, AWS_IAM, "https://iam.us-gov.amazonaws.com/", "us-gov-west-1");
     static const char *const others[][3] = {
         {"eusc-de-east-1", "https://iam.eusc-de-east-1.amazonaws.eu/", "https://sts.eusc-de-east-1.amazonaws.eu/"},
         {"us-iso-west-1", "https://iam.us-iso-east-1.c2s.ic.gov/", "https://sts.us-iso-west-1.c2s.ic.gov/"},
@@ -222,10 +222,10 @@ static void regions_choose_endpoints(void **state)
     account = account_in("eu-west-1");
     account.iam_endpoint = account.sts_endpoint = "http://127.0.0.1:5000";
     account.sts_region = "eu-west-3";
-    assert_target(&account, AWS_IAM, "http://127.0.0.1:5000/", "aws:amz:us-east-1:iam");
-    assert_target(&account, AWS_STS, "http://127.0.0.1:5000/", "aws:amz:eu-west-3:sts");
+    assert_target(&account, AWS_IAM, "http://127.0.0.1:5000/", "us-east-1");
+    assert_target(&account, AWS_STS, "http://127.0.0.1:5000/", "eu-west-3");
     account.sts_endpoint = "http://proxy.example/aws/sts";
-    assert_target(&account, AWS_STS, "http://proxy.example/aws/sts/", "aws:amz:eu-west-3:sts");
+    assert_target(&account, AWS_STS, "http://proxy.example/aws/sts/", "eu-west-3");
 }
 
 static void bad_endpoints_are_refused(void **state)

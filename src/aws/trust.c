@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* sign.c — prepares libcurl handles for calls to AWS: the CAs that they trust, and their signatures. */
+/* trust.c — the CAs that calls to AWS trust. */
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <pthread.h>
@@ -49,22 +49,4 @@ CURL *aws_curl_new(struct host_access host, const char *url, long connect_ms, lo
     static pthread_once_t once = PTHREAD_ONCE_INIT;
     pthread_once(&once, load_bundle);
     return curl_call_new_trusting(&trusted, host, url, connect_ms, total_ms, answer);
-}
-
-void aws_add_header(struct curl_slist **headers, const char *name, const char *value)
-{
-    struct buf line = BUF_INIT;
-    buf_printf(&line, "%s: %s", name, value);
-    *headers = must_have(curl_slist_append(*headers, buf_str(&line)));
-    buf_close(&line);
-}
-
-void aws_sign(CURL *curl, const struct aws_target *target, const struct aws_keys *keys, struct curl_slist **headers)
-{
-    bool has_key = keys->access_key[0] != '\0'; /* libcurl would send an empty user name too */
-    curl_easy_setopt(curl, CURLOPT_AWS_SIGV4, has_key ? target->signing : NULL);
-    curl_easy_setopt(curl, CURLOPT_USERNAME, has_key ? keys->access_key : NULL);
-    curl_easy_setopt(curl, CURLOPT_PASSWORD, has_key ? keys->secret_key : NULL);
-    if (keys->token[0] != '\0')
-        aws_add_header(headers, "X-Amz-Security-Token", keys->token);
 }
