@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """database/config: what it says of TLS besides the url."""
+import itertools
 import pathlib
 import shutil
+import subprocess
 
 import pytest
 
@@ -110,9 +112,10 @@ def test_the_name_in_the_certificate_of_a_mysql_server_can_be_another_than_its_a
     ca = authority.ca_file.read_text()
     try:
         require(database, "careful")
-        url = database.url.replace("127.0.0.1", "127.0.0.2")  # libmariadb 3.4 checks no name at 127.0.0.1
-        for names, is_right in (({}, False), ({"tls_server_name": "other"}, False), ({"tls_server_name": "localhost"}, True)):
-            answer = configure(database, username="careful", tls_ca=ca, connection_url=url, **names)
+        names = (("", False), ("other", False), ("127.0.0.1", False), ("::1", False), ("localhost", True))
+        for host, (name, is_right) in itertools.product(("127.0.0.1", "127.0.0.2"), names):
+            url = database.url.replace("127.0.0.1", host)
+            answer = configure(database, username="careful", tls_ca=ca, connection_url=url, tls_server_name=name)
             why = "Hostname verification failed" if b"Hostname" in answer.raw else "certificate"  # libmariadb 3.4, and before
             _ = answer.ok(204) if is_right else answer.refused(400, why)
         configure(database, username="careful", tls_server_name="", tls_ca="", tls_skip_verify=True).ok(204)
@@ -120,12 +123,28 @@ def test_the_name_in_the_certificate_of_a_mysql_server_can_be_another_than_its_a
         database.close()
 
 
-def test_without_tls_ca_the_authorities_that_the_system_knows_count(nodes, database, authority, tmp_path):
+def test_a_mysql_certificate_for_another_name_is_refused_whatever_the_size_of_the_login(configure, authority):
+    """After a refusal, libmariadb looks at the first byte in its buffer, which is then the size of the packet that it has sent."""
+    database = MariaDB(authority, host="192.0.2.1")
+    try:
+        for size in range(1, 129):
+            answer = configure(database, username="u" * size, tls_ca=authority.ca_file.read_text())
+            answer.refused(400, "certificate")
+    finally:
+        database.close()
+
+
+@pytest.mark.parametrize("variable", ["SSL_CERT_FILE", "SSL_CERT_DIR"])
+def test_without_tls_ca_the_authorities_that_the_system_knows_count(nodes, database, authority, tmp_path, variable):
     always = "?sslmode=verify-full" if database.kind == "postgresql" else "?tls=true"
     config = {"plugin_name": database.plugin, "username": "admin", "password": PASSWORD,
               "connection_url": database.url.replace("?sslmode=disable", "") + always}
     for known, is_right in ((authority.ca_file, True), (Authority(tmp_path).ca_file, False)):
-        node = nodes.node(env={"SSL_CERT_FILE": str(known)})
+        folder = tmp_path / f"known-{is_right}"
+        folder.mkdir()
+        file = shutil.copy(known, folder / "ca.pem")
+        subprocess.run(["openssl", "rehash", folder], check=True)
+        node = nodes.node(env={variable: str(file if variable == "SSL_CERT_FILE" else folder)})
         node.start()
         root = node.ready().root
         root.write("sys/mounts/database", type="database").ok(204)

@@ -38,11 +38,7 @@ static const struct library_function functions[] = {
         {0},
 };
 
-static struct library library = {.soname = "libmariadb.so.3",
-                                 .package = "libmariadb3",
-                                 .rpm = "mariadb-connector-c",
-                                 .functions = functions,
-                                 .table = &my};
+static struct library library = {MYSQL_LIBRARY, .functions = functions, .table = &my};
 
 int mysql_load_library(struct err *err)
 {
@@ -126,30 +122,39 @@ static int open_mysql(MYSQL *mysql, struct mysql_place *place, struct err *err)
 /*
  * libmariadb has three gaps. Unless it verifies the certificate, it falls back to plaintext if the server has no TLS.
  * It then still takes the connection for encrypted, and sends MySQL the password itself, which MySQL refuses. And it
- * verifies the certificate only against the host that it connected to. To close them, Coffer registers its own default
- * authentication plugin. That runs after the server has announced its capabilities, and before the client sends
- * anything. The server does not know this plugin, and then asks for the one that it wants.
+ * verifies the certificate only against the host that it connected to, if at all. To close them, Coffer registers its
+ * own default authentication plugin. That runs after the server has announced its capabilities, and sends nothing of
+ * the password. The server does not know this plugin, and then asks for the one that it wants.
  */
 static _Thread_local struct {
     const char *server_name;
-    bool allows_clear, was_asked;
+    bool allows_clear, verifies, was_asked;
 } first_step;
+
+static int refuse_tls(MYSQL *mysql, const char *why)
+{
+    mysql->net.last_errno = CR_SSL_CONNECTION_ERROR;
+    snprintf(mysql->net.last_error, sizeof mysql->net.last_error, "%.*s", (int)sizeof mysql->net.last_error - 1, why);
+    return CR_ERROR;
+}
 
 static int take_first_step(MYSQL_PLUGIN_VIO *vio, MYSQL *mysql)
 {
+    struct err err = {0};
     first_step.was_asked = true;
-    if (!(mysql->server_capabilities & CLIENT_SSL) && first_step.allows_clear) {
+    if (!(mysql->server_capabilities & CLIENT_SSL) && !first_step.allows_clear)
+        return refuse_tls(mysql, "TLS is required, and the server has none");
+    if (!(mysql->server_capabilities & CLIENT_SSL))
         mysql->options.use_ssl = 0;
-    } else if (!(mysql->server_capabilities & CLIENT_SSL)) {
-        mysql->net.last_errno = CR_SSL_CONNECTION_ERROR;
-        snprintf(mysql->net.last_error, sizeof mysql->net.last_error, "TLS is required, and the server has none");
-        return CR_ERROR;
-    }
     if (first_step.server_name[0] != '\0') {
         free(mysql->host);
         mysql->host = strdup(first_step.server_name);
     }
-    return vio->write_packet(vio, NULL, 0) == 0 ? CR_OK : CR_ERROR;
+    if (vio->write_packet(vio, NULL, 0) != 0) /* this includes the TLS handshake */
+        return CR_ERROR;
+    if (first_step.verifies && mysql_skips_verification(mysql->host) && mysql_verify_certificate(mysql, &err) != OK)
+        return refuse_tls(mysql, err_text(&err));
+    return CR_OK;
 }
 
 static struct authentication first_step_plugin = {
@@ -164,6 +169,7 @@ static int open_by_steps(MYSQL *mysql, struct mysql_place *place, const char *se
 {
     first_step.server_name = server_name;
     first_step.allows_clear = place->allows_clear;
+    first_step.verifies = place->checks_tls;
     first_step.was_asked = false;
     int rc = set_option(mysql, MYSQL_DEFAULT_AUTH, first_step_plugin.name, "a way to log in", err);
     if (rc != OK)
@@ -222,7 +228,8 @@ static int connect_to(const struct sql_target *target, struct mysql_place *place
     connection->database = place->name.len > 0 ? must_have(strdup(buf_str(&place->name))) : NULL;
     connection->is_visitor = target->visit != NULL;
     int rc = set_options(connection->mysql, place, pems, err);
-    bool wants_more = place->uses_tls && (!place->checks_tls || target->server_name[0] != '\0');
+    bool wants_more = place->uses_tls && (!place->checks_tls || target->server_name[0] != '\0' ||
+                                          mysql_skips_verification(buf_str(&place->host)));
     if (rc == OK)
         rc = set_option(connection->mysql, MYSQL_OPT_MAX_ALLOWED_PACKET, &(size_t){SQL_RESULT_BYTES_MAX},
                         "the size of a row", err);

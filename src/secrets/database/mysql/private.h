@@ -17,6 +17,7 @@
 #define MARIADB_TIME_LIMIT(seconds) "/*M!100102 SET STATEMENT max_statement_time = " seconds " FOR */ "
 #define MYSQL_ROTATION              "ALTER USER '{{username}}'@'%' IDENTIFIED BY '{{password}}'"
 
+#define MYSQL_LIBRARY .soname = "libmariadb.so.3", .package = "libmariadb3", .rpm = "mariadb-connector-c"
 #define MYSQL_FUNCTIONS(X)                                                                                             \
     X(mysql_server_init)                                                                                               \
     X(mysql_init)                                                                                                      \
@@ -77,6 +78,13 @@ struct sql_connection {
     json_t *sessions;               /* see sessions.c; or NULL */
     int64_t sessions_expire_ms;
 };
+
+/* ---- certificate.c ---- */
+
+/* Whether libmariadb may accept a wrong certificate for this host name. */
+bool mysql_skips_verification(const char *name);
+/* Call it after the TLS handshake. ERR_UPSTREAM, or the errors of library_load(). */
+int mysql_verify_certificate(const MYSQL *mysql, struct err *err) MUST_CHECK;
 
 /* ---- connect.c ---- */
 
