@@ -183,10 +183,11 @@ def test_a_redirect_by_name_does_not_lead_to_a_forbidden_address_or_port(site: S
 
 
 def test_a_redirect_may_lead_to_a_name_that_only_the_system_resolves(nodes: Any, site: Site, tmp_path: pathlib.Path) -> None:
-    """A resolv.conf setting stops c-ares, which queries dns_resolver, from reading the server's /etc/hosts."""
+    """A resolv.conf setting stops c-ares, which queries dns_resolver, from reading the server's /etc/hosts, unless nsswitch.conf overrides it."""
     (tmp_path / "hosts").write_text(f"{ADDRESS} central.example.test\n{LOOPBACK} inner.example.test\n")
     (tmp_path / "resolv.conf").write_text("nameserver 127.0.0.1\nlookup bind\n")
-    mounts = f'mount --bind {tmp_path}/hosts /etc/hosts && mount --bind {tmp_path}/resolv.conf /etc/resolv.conf && exec "$@"'
+    (tmp_path / "nsswitch.conf").write_text("")
+    mounts = "".join(f"mount --bind {tmp_path}/{name} /etc/{name} && " for name in ("hosts", "resolv.conf", "nsswitch.conf")) + 'exec "$@"'
     node = started(nodes.node(launcher=["unshare", "--mount", "sh", "-c", mounts, "sh"]))
     account = Account(enable_acme(node, dns_resolver=site.names.where), node.authority.ca_file).register()
     site.names.errors |= {"central.example.test": "REFUSED", "inner.example.test": "NXDOMAIN"}
