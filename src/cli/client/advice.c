@@ -118,6 +118,9 @@ static const struct {
      "no address is set, so https://127.0.0.1:8200 was used. For a server in dev mode, run: export "
      "VAULT_ADDR=http://127.0.0.1:8200"},
     {0, "wrong version number", NULL, "the server uses http://, not https://. Change VAULT_ADDR or -address."},
+    {0, " alert ", NULL,
+     "the server has refused the TLS handshake. If it requires a client certificate, set VAULT_CLIENT_CERT and "
+     "VAULT_CLIENT_KEY."},
     {0, "onnect", has_no_address,
      "no address is set, and nothing answers at https://127.0.0.1:8200. Set VAULT_ADDR to the server's address. A node "
      "of a new cluster may still wait for its peers: see \"journalctl -u coffer\"."},

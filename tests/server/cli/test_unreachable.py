@@ -5,6 +5,7 @@ import datetime
 import os
 import pathlib
 import socket
+import ssl
 import struct
 import subprocess
 from collections.abc import Iterator, Sequence
@@ -94,6 +95,16 @@ def check(row: tuple[str, str, list[str]], places: dict[str, object], launcher: 
 @pytest.mark.parametrize("failure", FAILURES)
 def test_a_failure_has_the_words_and_exit_codes_of_bao(places: dict[str, object], failure: str) -> None:
     check(FAILURES[failure], places)
+
+
+def test_a_server_that_requires_a_client_certificate_is_not_taken_for_down(tmp_path: pathlib.Path) -> None:
+    authority = Authority(tmp_path)
+    tls = server_tls(*authority.issue("strict"), clients=authority.ca_file)
+    tls.maximum_version = ssl.TLSVersion.TLSv1_2  # which refuses within the handshake
+    with Answering(tls=tls) as strict:
+        env = {"HOME": str(tmp_path), "VAULT_ADDR": f"https://127.0.0.1:{strict.port}", "VAULT_CACERT": str(authority.ca_file), "VAULT_MAX_RETRIES": "0"}
+        done = subprocess.run([settings.coffer_bin(), "status"], env=env, capture_output=True, text=True, check=False)
+    assert done.returncode == 1 and "set VAULT_CLIENT_CERT" in done.stderr, done.stderr
 
 
 @pytest.mark.needs_root
