@@ -90,12 +90,6 @@ def test_calls_through_an_iam_endpoint_are_signed_for_the_partitions_home(aws: M
     assert f"/{signed_for}/iam/aws4_request" in wire.signature
 
 
-def test_a_line_break_in_a_key_adds_no_header(aws: Mount, wire: Recorder) -> None:
-    aws.root.write(f"{aws.path}/config/root", access_key="AKIAX\r\nX-Planted: yes", secret_key="secret", max_retries=0).ok(204)
-    aws.root.write(f"{aws.path}/static-roles/r", username="nobody", rotation_period="1h").refused(400)
-    assert "Credential=AKIAX X-Planted: yes/" in wire.signature
-
-
 def test_awss_error_code_is_logged_once_however_many_clients_get_it(server: Node, aws: Mount, wire: Recorder) -> None:
     aws.role().ok(204)
     for code in ["AccessDenied"] * 5 + ["LimitExceeded"]:

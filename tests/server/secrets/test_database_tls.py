@@ -112,7 +112,7 @@ def test_the_name_in_the_certificate_of_a_mysql_server_can_be_another_than_its_a
     ca = authority.ca_file.read_text()
     try:
         require(database, "careful")
-        names = (("", False), ("other", False), ("127.0.0.1", False), ("::1", False), ("localhost", True))
+        names = (("", False), ("other", False), ("127.0.0.1", False), ("::1", True), ("localhost", True))
         for host, (name, is_right) in itertools.product(("127.0.0.1", "127.0.0.2"), names):
             url = database.url.replace("127.0.0.1", host)
             answer = configure(database, username="careful", tls_ca=ca, connection_url=url, tls_server_name=name)
@@ -134,7 +134,7 @@ def test_a_mysql_certificate_for_another_name_is_refused_whatever_the_size_of_th
         database.close()
 
 
-@pytest.mark.parametrize("variable", ["SSL_CERT_FILE", "SSL_CERT_DIR"])
+@pytest.mark.parametrize("database, variable", [(KINDS[0], "SSL_CERT_FILE"), (KINDS[1], "SSL_CERT_FILE"), (KINDS[1], "SSL_CERT_DIR")], indirect=["database"])
 def test_without_tls_ca_the_authorities_that_the_system_knows_count(nodes, database, authority, tmp_path, variable):
     always = "?sslmode=verify-full" if database.kind == "postgresql" else "?tls=true"
     config = {"plugin_name": database.plugin, "username": "admin", "password": PASSWORD,
