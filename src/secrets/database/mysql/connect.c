@@ -133,6 +133,7 @@ static _Thread_local struct {
 
 static int refuse_tls(MYSQL *mysql, const char *why)
 {
+    mysql->net.read_pos[0] = 0; /* if it happens to be 254, libmariadb goes on with another plugin */
     mysql->net.last_errno = CR_SSL_CONNECTION_ERROR;
     snprintf(mysql->net.last_error, sizeof mysql->net.last_error, "%.*s", (int)sizeof mysql->net.last_error - 1, why);
     return CR_ERROR;
