@@ -3,7 +3,7 @@
 import {ask, orElse, read, write} from "./base/api.js";
 import {clockKnown, now} from "./base/clock.js";
 import {h, link} from "./base/dom.js";
-import {hasDrafts} from "./base/drafts.js";
+import {hasDrafts, ownerCanReturn} from "./base/drafts.js";
 import {isUnsavedElsewhere} from "./base/elsewhere.js";
 import {icon, logo} from "./base/icons.js";
 import {inboxItem} from "./base/inbox.js";
@@ -101,6 +101,15 @@ async function renew() {
   document.querySelector(".who .expiry")?.replaceWith(expiry());
 }
 
+/** The lookup of an expired token leads to the login, so an idle tab hides its secrets. Another tab may have renewed the token. */
+async function checkExpiry() {
+  if (!ownerCanReturn() && (hasDrafts() || unsavedOnce().length > 0)) return; // no later login would get them back
+  const before = me, after = await lookUp().catch(() => before);
+  if (me !== before || !after) return;
+  me = after;
+  document.querySelector(".who .expiry")?.replaceWith(expiry());
+}
+
 /** Keeps an active user logged in by renewing a renewable token once half of its TTL has passed. */
 export async function renewed() {
   await loaded();
@@ -177,7 +186,7 @@ function accountLink() {
 
 const explorerLink = () => ifAllowed(["sudo sys/*", "list sys/*", "read sys/mounts"], h("a", {href: link("paths", "sys/"), ariaCurrent: current() === "paths" ? "page" : null}, icon("terminal"), "API explorer"));
 
-const expiry = () => h("span", {className: "expiry"}, me.expire_time ? countdown(left(), undefined, {before: "Session expires in ", ended: "Session has expired"}) : "Session does not expire");
+const expiry = () => h("span", {className: "expiry"}, me.expire_time ? countdown(left(), checkExpiry, {before: "Session expires in ", ended: "Session has expired"}) : "Session does not expire");
 
 const who = () => h("div", {className: "who"},
   me && [h("b", null, myName()), h("span", null, `Policies: ${[...new Set([...me.policies, ...me.identity_policies ?? []])].join(", ")}`), h("br"), expiry()],

@@ -375,6 +375,36 @@ def test_typing_on_one_page_renews_the_token(site: Node, browser: Browser) -> No
     wait_for("it is renewed", lambda: "last_renewal" in site.root.write("auth/token/lookup", token=token).data)
 
 
+def let_expire(site: Node, browser: Browser, token: str) -> None:
+    """Ends the token, and the page's countdown. From then on, window.calls counts the page's requests."""
+    site.root.write("auth/token/revoke", token=token).ok()
+    browser.driver.execute_script("""const real = Date.now, send = fetch;
+        Date.now = () => real() + 40 * 86400000;
+        window.calls = 0;
+        window.fetch = (...given) => (calls++, send(...given));""")
+
+
+def test_an_idle_tab_hides_its_secret_once_the_token_has_expired(site: Node, browser: Browser) -> None:
+    token = token_with(site, "idle", ALL)
+    log_in(site, browser, token, "#/kv/secret/app/db")
+    browser.press("Show password")
+    browser.sees("s3cret")
+    let_expire(site, browser, token)
+    browser.sees("Your session has ended")
+    assert "s3cret" not in browser.driver.page_source
+
+
+def test_an_idle_tab_keeps_a_draft_that_no_later_login_would_get_back(site: Node, browser: Browser) -> None:
+    token = token_with(site, "idle", ALL)
+    log_in(site, browser, token, "#/policies/?new=1")
+    browser.fill(name="unsaved")
+    browser.waits()
+    let_expire(site, browser, token)
+    browser.sees("Session has expired")
+    assert browser.driver.execute_script("return calls") == 0
+    assert browser.driver.find_element("name", "name").get_attribute("value") == "unsaved"
+
+
 def test_times_are_those_of_the_server_although_the_browsers_clock_is_slow(site: Node, browser: Browser) -> None:
     site.root.write("secret/data/fresh", data={"a": "b"}).ok()
     browser.open(f"{site.address}/ui/")
