@@ -55,12 +55,12 @@ export function linkToParent(error) {
 }
 
 /** `sealed` is undefined for a namespace without its own seal. */
-function row(here, key, {tainted: isGoing, locked, sealed}) {
+function row(here, key, {tainted: isGoing, deletion_error: obstacle, locked, sealed}) {
   const name = key.slice(0, -1), path = here + name, at = `sys/namespaces/${name}`;
   const does = (verb, work, options) => button(verb, work, {kind: "quiet", ariaLabel: `${verb} ${key}`, ...options});
   return [isGoing || sealed ? key : h("a", {href: homeOf(path)}, key),
-    [isGoing && badge("being deleted", "warn"), locked && badge("locked", "bad"), sealed && badge("sealed", "bad")],
-    !isGoing && h("div", {className: "actions"}, locked && does("Unlock", () => unlock(name), {needs: `update sys/namespaces/api-lock/unlock/${name}`}),
+    [isGoing && badge("being deleted", "warn"), locked && badge("locked", "bad"), sealed && badge("sealed", "bad"), obstacle && h("p", null, obstacle)],
+    isGoing ? obstacle && does("Retry", () => drop(name, path), {needs: `delete ${at}`}) : h("div", {className: "actions"}, locked && does("Unlock", () => unlock(name), {needs: `update sys/namespaces/api-lock/unlock/${name}`}),
       sealed && does("Unseal", () => unseal(at, path), {needs: `update ${at}/unseal`}),
       sealed === false && does("Seal", () => write(`${at}/seal`).then(anew), {needs: `update ${at}/seal`,
         asks: [`Seal the namespace ${path}/?`, {about: "It serves no requests until its unseal keys are entered again.", verb: "Seal"}]}),

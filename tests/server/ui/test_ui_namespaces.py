@@ -145,13 +145,13 @@ def test_a_namespace_with_keys_of_its_own_is_unsealed_by_those_who_have_them(sit
     wait_for("it is gone", lambda: site.root.read("sys/namespaces/vault-team").status == 404)
 
 
-def test_a_namespace_whose_deletion_is_stuck_is_not_reported_as_gone_to_who_may_not_read_it(
+def test_a_namespace_whose_deletion_is_stuck_says_why_and_can_be_retried_by_who_may_not_read_it(
         site: Node, tab: Browser, site_database: PostgreSQL, unique: str) -> None:
     site.root.write(f"sys/namespaces/{unique}").ok()
     team = site.root.within(unique)
     team.write("sys/mounts/db", type="database").ok()
     team.write("db/config/shop", plugin_name=PostgreSQL.plugin, connection_url=site_database.url, username="admin", password=PASSWORD, allowed_roles="*").ok()
-    team.write("db/roles/reader", db_name="shop", creation_statements=PostgreSQL.creation, revocation_statements="SELECT * FROM no_such_table").ok()
+    team.write("db/roles/reader", db_name="shop", creation_statements=PostgreSQL.creation, revocation_statements=f"SELECT * FROM {unique}").ok()
     team.read("db/creds/reader").ok(200)
     log_in(site, tab, token_with(site, unique, rules({"sys/namespaces/*": "list delete"})), "#/namespaces/")
     tab.press(f"Delete {unique}/")
@@ -159,6 +159,10 @@ def test_a_namespace_whose_deletion_is_stuck_is_not_reported_as_gone_to_who_may_
     tab.press("Delete")
     tab.sees(f"The namespace {unique}/ is being deleted")
     assert site.root.read(f"sys/namespaces/{unique}").ok(200).data["tainted"]
+    tab.sees("does not exist")
+    site_database.do(f"CREATE TABLE {unique} (n int)")
+    tab.press(f"Retry {unique}/")
+    tab.sees(f"The namespace {unique}/ was deleted")
 
 
 @pytest.mark.parametrize("verb", ["Unseal", "Unlock"])
