@@ -119,7 +119,7 @@ static const struct {
      "VAULT_ADDR=http://127.0.0.1:8200"},
     {0, "wrong version number", NULL, "the server uses http://, not https://. Change VAULT_ADDR or -address."},
     {0, " alert ", NULL,
-     "the server has refused the TLS handshake. If it requires a client certificate, set VAULT_CLIENT_CERT and "
+     "the server has refused the TLS handshake. It may require a valid client certificate: set VAULT_CLIENT_CERT and "
      "VAULT_CLIENT_KEY."},
     {0, "onnect", has_no_address,
      "no address is set, and nothing answers at https://127.0.0.1:8200. Set VAULT_ADDR to the server's address. A node "

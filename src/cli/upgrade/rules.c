@@ -97,6 +97,16 @@ static bool lacks_mysql_tls(const struct upgrade_record *connection)
            strstr(url, "unix(") == NULL && !is_set(details, "tls_ca");
 }
 
+/* A URL without a host leads to 127.0.0.1. */
+static bool verifies_mysql_at_loopback(const struct upgrade_record *connection)
+{
+    const json_t *details = json_map_at(connection->data, "connection_details");
+    const char *url = json_str(details, "connection_url", "");
+    return strstr(json_str(connection->data, "plugin_name", ""), "mysql") != NULL &&
+           (strstr(url, "tls=true") != NULL || is_set(details, "tls_ca")) && !is_set(details, "tls_server_name") &&
+           (strstr(url, "(127.0.0.1") != NULL || strstr(url, "([::1]") != NULL || strstr(url, "@/") != NULL);
+}
+
 /* Whether a server is part of a Galera cluster does not show in its connection. */
 static bool may_have_other_nodes(const struct upgrade_record *connection)
 {
@@ -365,6 +375,12 @@ const struct upgrade_rule upgrade_rules[] = {
      .mount = "database",
      .path = "config/",
      .affects = lacks_mysql_tls},
+    {.id = "mysql-loopback-name",
+     .change = "These connections verify the name in their server's certificate, also with libmariadb 3.4.",
+     .advice = "If the certificate is not for the loopback address, set `tls_server_name` to a name in it.",
+     .mount = "database",
+     .path = "config/",
+     .affects = verifies_mysql_at_loopback},
     {.id = "database-nodes",
      .change = "If these connections lead to Galera, multi-primary Group Replication or several PostgreSQL hosts, a "
                "revocation ends sessions at every node, and fails if it cannot reach one.",

@@ -255,6 +255,16 @@ def test_database_connections_that_may_have_nodes_and_roles_that_only_revoke_are
     assert named_by(report, "database-remaining-users") == {"db/roles/revokes"}
 
 
+def test_mysql_connections_that_verify_a_loopback_address_are_named(old: Node) -> None:
+    old.root.write("sys/mounts/db", type="database").ok()
+    ca = {"tls_ca": old.authority.ca_file.read_text()}
+    connections = {"four": ("tcp(127.0.0.1:1)/?tls=true", {}), "six": ("tcp([::1]:1)/", ca), "hostless": ("/", ca), "unverified": ("tcp(127.0.0.1:1)/", {}),
+                   "named": ("tcp(127.0.0.1:1)/", {**ca, "tls_server_name": "db"}), "far": ("tcp(10.127.0.1:1)/", ca), "by-name": ("tcp(localhost:1)/", ca)}
+    for name, (url, more) in connections.items():
+        old.root.write(f"db/config/{name}", plugin_name="mysql-database-plugin", connection_url=f"u:p@{url}", verify_connection=False, **more).ok()
+    assert named_by(check(old)[1], "mysql-loopback-name") == {"db/config/four", "db/config/six", "db/config/hostless"}
+
+
 def test_loopback_is_named_only_in_namespaces_and_mysql_only_without_tls(old: Node) -> None:
     old.root.write("sys/namespaces/team").ok()
     urls = {"local": "u:p@tcp(LocalHost:1)/?tls=true", "hostless": "u:p@/", "far": "u:p@tcp(10.127.0.1:1)/", "far-tls": "u:p@tcp(db:1)/?tls=true"}
