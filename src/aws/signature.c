@@ -78,7 +78,7 @@ static void put_headers(const struct curl_slist *headers, struct buf *lines, str
 static void put_part(struct buf *text, CURLU *url, CURLUPart which, const char *prefix)
 {
     char *part = NULL;
-    if (curl_url_get(url, which, &part, CURLU_NO_DEFAULT_PORT | CURLU_PUNYCODE) == CURLUE_OK)
+    if (curl_url_get(url, which, &part, CURLU_NO_DEFAULT_PORT) == CURLUE_OK)
         buf_printf(text, "%s%s", prefix, part);
     curl_free(part);
 }
