@@ -2,9 +2,10 @@
 // Renders a server response from any endpoint.
 import {revokeAt, write} from "./api.js";
 import {h} from "./dom.js";
+import {download} from "./download.js";
 import {textOf} from "./json.js";
 import {markSaved} from "./once.js";
-import {button, copier, countdown, download, notice, table} from "./parts.js";
+import {button, copier, countdown, notice, table} from "./parts.js";
 
 /** Renders one value. A click selects all of it. */
 export function value(of) {

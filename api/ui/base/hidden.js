@@ -2,8 +2,9 @@
 // Secret values are hidden until the user reveals them, and can be copied without being shown.
 import {withBlanksMarked} from "./blanks.js";
 import {h} from "./dom.js";
+import {download} from "./download.js";
 import {textOf} from "./json.js";
-import {copier, download, table} from "./parts.js";
+import {copier, table} from "./parts.js";
 
 function row([name, of], isOpen) {
   const text = textOf(of), key = withBlanksMarked(name);

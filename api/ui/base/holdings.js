@@ -2,8 +2,9 @@
 // Searches for credentials: by a name, or by their holder.
 import {ask} from "./api.js";
 import {h, link} from "./dom.js";
-import {notice, when} from "./parts.js";
+import {notice} from "./parts.js";
 import {homeOf, namespace} from "./session.js";
+import {when} from "./when.js";
 
 const TYPES = {lease: "Lease", token: "Token", certificate: "Certificate", secret_id: "Secret ID", acme_account: "ACME account", acme_binding: "ACME binding"};
 

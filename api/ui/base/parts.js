@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Components shared by all pages. Their styles are in style.css.
 import {Refused} from "./api.js";
-import {now} from "./clock.js";
 import {go, h, link} from "./dom.js";
 import {icon} from "./icons.js";
 import {clearMessages, hasSuccess} from "./messages.js";
@@ -206,18 +205,7 @@ export const choice = (options, chosen, properties) => h("select", properties, o
   return h("option", {value, selected: String(value) === String(chosen)}, text ?? value);
 }));
 
-const UNITS = [["day", 86400], ["hour", 3600], ["minute", 60], ["second", 1]];
-const YEAR = 365.25 * 86400, MONTH = YEAR / 12;
-const LONG_UNITS = [["year", YEAR, 2 * YEAR], ["month", MONTH, 2 * MONTH], ...UNITS]; // one month is too coarse
-
-/** Renders a relative time, such as "3 days ago". The exact time is in the tooltip. */
-export function when(date) {
-  const seconds = (new Date(date) - now()) / 1000;
-  const [unit, length] = LONG_UNITS.find(([, of, least = of]) => Math.abs(seconds) >= least) ?? UNITS.at(-1);
-  const count = Math.round(Math.abs(seconds) / length);
-  const text = `${count} ${unit}${count === 1 ? "" : "s"}`; // not Intl, whose slow start would delay the first page
-  return h("time", {dateTime: date, title: new Date(date).toLocaleString()}, count === 0 ? "just now" : seconds > 0 ? `in ${text}` : `${text} ago`);
-}
+export const UNITS = [["day", 86400], ["hour", 3600], ["minute", 60], ["second", 1]];
 
 /** Formats seconds as the two largest non-zero units: "1 h 5 min". */
 export function duration(seconds) {
@@ -246,13 +234,6 @@ export function countdown(seconds, atEnd = () => {}, {before = "", ended = "expi
     if (text.isConnected) atEnd();
   }, 1000);
   return text;
-}
-
-/** Makes the browser save the content as a file. */
-export function download(name, content, type = "text/plain") {
-  const address = URL.createObjectURL(content instanceof Blob ? content : new Blob([content], {type}));
-  h("a", {href: address, download: name}).click();
-  setTimeout(() => URL.revokeObjectURL(address), 60000);
 }
 
 /** "1 lease", "2,000 leases" */

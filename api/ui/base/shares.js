@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // Key shares: the form that sets their number, and the view that shows them a single time.
 import {h} from "./dom.js";
+import {download} from "./download.js";
 import {hiddenValues} from "./hidden.js";
 import {guarded, markSaved} from "./once.js";
-import {button, download, field, notice} from "./parts.js";
+import {button, field, notice} from "./parts.js";
 import {publicKey} from "./pgp.js";
 
 /**

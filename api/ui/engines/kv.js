@@ -2,10 +2,12 @@
 // The key/value engine's pages: folders and secrets.
 import {values} from "../base/answer.js";
 import {again, h, link} from "../base/dom.js";
+import {download} from "../base/download.js";
 import {refuseChanged} from "../base/form.js";
 import {hiddenValues} from "../base/hidden.js";
-import {action, badge, button, download, empty, head, incomplete, notice, panel, problem, tabs, when} from "../base/parts.js";
+import {action, badge, button, empty, head, incomplete, notice, panel, problem, tabs} from "../base/parts.js";
 import {may} from "../base/rights.js";
+import {when} from "../base/when.js";
 import {comparePage} from "./kv/compare.js";
 import {formatDotenv} from "./kv/dotenv.js";
 import {editPage, newPage, replacePage} from "./kv/edit.js";

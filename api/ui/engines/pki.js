@@ -2,10 +2,11 @@
 // The PKI pages: issue, view, download and revoke certificates, and see which expire soon.
 import {names, read, write} from "../base/api.js";
 import {again, h, link} from "../base/dom.js";
+import {download} from "../base/download.js";
 import {form} from "../base/form.js";
 import {commaList, nameFrom, text} from "../base/inputs.js";
 import {listing} from "../base/list.js";
-import {action, button, download, head} from "../base/parts.js";
+import {action, button, head} from "../base/parts.js";
 import {ifAllowed, may} from "../base/rights.js";
 import {namesPanel, placeOf} from "../pages/paths/place.js";
 import {certificatePage, detailsOf, issuedView} from "./pki/certificate.js";

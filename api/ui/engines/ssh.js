@@ -2,12 +2,14 @@
 // The SSH engine's page, which signs public keys.
 import {described, each, orElse, read, Refused, revokeAt, write} from "../base/api.js";
 import {again, h, link} from "../base/dom.js";
+import {download} from "../base/download.js";
 import {form} from "../base/form.js";
 import {nameFrom, text, textArea} from "../base/inputs.js";
 import {listing} from "../base/list.js";
-import {action, button, copier, download, empty, head, notice, panel, table, when} from "../base/parts.js";
+import {action, button, copier, empty, head, notice, panel, table} from "../base/parts.js";
 import {ifAllowed, may} from "../base/rights.js";
 import {namespace} from "../base/session.js";
+import {when} from "../base/when.js";
 
 const ROLES_READ_MAX = 50; // with more roles, none is read: each would take a request
 

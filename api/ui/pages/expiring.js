@@ -4,8 +4,9 @@ import {read} from "../base/api.js";
 import {now} from "../base/clock.js";
 import {h, link} from "../base/dom.js";
 import {filtered, longTable} from "../base/list.js";
-import {badge, empty, head, notice, tabs, when} from "../base/parts.js";
+import {badge, empty, head, notice, tabs} from "../base/parts.js";
 import {homeOf, namespace} from "../base/session.js";
+import {when} from "../base/when.js";
 
 const PERIODS = {"7d": "7 days", "30d": "30 days", "90d": "90 days", "365d": "365 days"};
 const URGENT_MS = 7 * 86400000;

@@ -6,8 +6,9 @@ import {now} from "../base/clock.js";
 import {again, h, link} from "../base/dom.js";
 import {openFirst, searchField} from "../base/list.js";
 import {announce} from "../base/messages.js";
-import {badge, button, choice, countdown, counted, empty, head, incomplete, panel, problem, table, when} from "../base/parts.js";
+import {badge, button, choice, countdown, counted, empty, head, incomplete, panel, problem, table} from "../base/parts.js";
 import {may} from "../base/rights.js";
+import {when} from "../base/when.js";
 import {Listing, bestMatches} from "./leases/listing.js";
 
 const STATES = {pending: ["being created"], lingering: ["ended, but still works", "warn"], revoking: ["being revoked", "warn"], failing: ["cannot be revoked", "bad"]};

@@ -2,10 +2,12 @@
 // The snapshots page: schedules, immediate download, and restore.
 import {ask, attempt, read} from "../base/api.js";
 import {go, h, link} from "../base/dom.js";
+import {download} from "../base/download.js";
 import {check} from "../base/inputs.js";
 import {live} from "../base/live.js";
-import {action, badge, button, download, empty, field, head, panel, problem, sure, table, when} from "../base/parts.js";
+import {action, badge, button, empty, field, head, panel, problem, sure, table} from "../base/parts.js";
 import {ifAllowed} from "../base/rights.js";
+import {when} from "../base/when.js";
 import {CONFIG, scheduleLink, schedules} from "./snapshots/schedule.js";
 
 const SNAPSHOT = "sys/storage/raft/snapshot";

@@ -4,7 +4,8 @@ import {REVOKING} from "../base/answer.js";
 import {dataAt, each, mounts, orElse, write} from "../base/api.js";
 import {h} from "../base/dom.js";
 import {expiry, holdingsHref, publicName, revokeOne, search, titleOf, unreadNotice} from "../base/holdings.js";
-import {action, badge, button, empty, field, head, panel, table, when} from "../base/parts.js";
+import {action, badge, button, empty, field, head, panel, table} from "../base/parts.js";
+import {when} from "../base/when.js";
 
 const NONE = "No credential matches. Revoked and expired ones are not listed. Static roles, batch tokens and some AWS sessions cannot be found this way, even if they work. "
   + "Search the audit log with coffer audit search -value.";

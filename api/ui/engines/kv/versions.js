@@ -5,8 +5,9 @@ import {again, go, h, link} from "../../base/dom.js";
 import {refuseChanged} from "../../base/form.js";
 import {isSame} from "../../base/json.js";
 import {announce} from "../../base/messages.js";
-import {badge, button, choice, panel, table, when} from "../../base/parts.js";
+import {badge, button, choice, panel, table} from "../../base/parts.js";
 import {may} from "../../base/rights.js";
+import {when} from "../../base/when.js";
 
 const state = one => (one.destroyed ? badge("destroyed", "bad") : one.isDeleted ? badge("deleted", "warn") : null);
 

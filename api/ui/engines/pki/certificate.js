@@ -2,9 +2,11 @@
 // One certificate.
 import {described, each, orElse, read, write} from "../../base/api.js";
 import {again, h, link} from "../../base/dom.js";
+import {download} from "../../base/download.js";
 import {hiddenValues} from "../../base/hidden.js";
 import {shownOnce} from "../../base/once.js";
-import {badge, button, copier, download, head, notice, panel, table, when} from "../../base/parts.js";
+import {badge, button, copier, head, notice, panel, table} from "../../base/parts.js";
+import {when} from "../../base/when.js";
 import {alternativeNames, isIssuedBy} from "./x509.js";
 
 /** Fetches a certificate's names and dates from the detailed list, as a page of one entry that starts just before its serial. Undefined if it is not listed. */

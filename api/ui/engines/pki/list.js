@@ -6,8 +6,9 @@ import {now} from "../../base/clock.js";
 import {h, link} from "../../base/dom.js";
 import {icon} from "../../base/icons.js";
 import {longList, matches, openFirst, searchField, wordsOf} from "../../base/list.js";
-import {action, badge, counted, empty, incomplete, notice, panel, problem, when} from "../../base/parts.js";
+import {action, badge, counted, empty, incomplete, notice, panel, problem} from "../../base/parts.js";
 import {may} from "../../base/rights.js";
+import {when} from "../../base/when.js";
 
 const PAGE = 500;
 const DAY_MS = 86400000;

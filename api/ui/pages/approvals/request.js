@@ -4,8 +4,9 @@ import {h, link} from "../../base/dom.js";
 import {hiddenValues} from "../../base/hidden.js";
 import {loadRequest} from "../../base/inbox.js";
 import {live, slowingDown} from "../../base/live.js";
-import {action, badge, copier, empty, head, notice, panel, table, when} from "../../base/parts.js";
+import {action, badge, copier, empty, head, notice, panel, table} from "../../base/parts.js";
 import {session, wrappingTokens} from "../../base/session.js";
+import {when} from "../../base/when.js";
 import {approving, cancelling, collecting, denying} from "./actions.js";
 import {askedAt, countOf, isCancelled, requesterOf, titleOf} from "./wording.js";
 

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // The words for a held request, as sys/approvals describes it.
 import {now} from "../../base/clock.js";
-import {badge, when} from "../../base/parts.js";
+import {badge} from "../../base/parts.js";
+import {when} from "../../base/when.js";
 
 /** "Read aws/creds/admin" */
 export const titleOf = ({request_operation: operation, request_path: path}) => `${operation[0].toUpperCase()}${operation.slice(1)} ${path}`;

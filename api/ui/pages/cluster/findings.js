@@ -3,7 +3,8 @@
 import {attempt, dataAt, write} from "../../base/api.js";
 import {again, h, link} from "../../base/dom.js";
 import {announce} from "../../base/messages.js";
-import {action, button, notice, panel, when} from "../../base/parts.js";
+import {action, button, notice, panel} from "../../base/parts.js";
+import {when} from "../../base/when.js";
 import {scheduleLink} from "../snapshots/schedule.js";
 import {aboutSecondaries} from "./sites.js";
 

@@ -2,11 +2,12 @@
 // The page of one application: an AppRole role, a policy for its secrets, and the command that runs it.
 import {attempt, dataAt, remove, write} from "../../base/api.js";
 import {h, link} from "../../base/dom.js";
+import {download} from "../../base/download.js";
 import {createForm, deletion, editForm} from "../../base/form.js";
 import {hiddenValues} from "../../base/hidden.js";
 import {lines, policyChoices, select, text} from "../../base/inputs.js";
 import {markSaved, replaceResult, shownOnce} from "../../base/once.js";
-import {action, button, copier, download, head, incomplete, panel} from "../../base/parts.js";
+import {action, button, copier, head, incomplete, panel} from "../../base/parts.js";
 import {may} from "../../base/rights.js";
 import {namespace} from "../../base/session.js";
 import {shellLine} from "../../base/shell.js";

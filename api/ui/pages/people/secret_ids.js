@@ -3,7 +3,8 @@
 import {attempt, each, names, orElse, write} from "../../base/api.js";
 import {h} from "../../base/dom.js";
 import {longTable} from "../../base/list.js";
-import {button, counted, incomplete, panel, when} from "../../base/parts.js";
+import {button, counted, incomplete, panel} from "../../base/parts.js";
+import {when} from "../../base/when.js";
 
 export const EARLIER_STAY_VALID = "Earlier secret IDs stay valid until they expire or you revoke them.";
 const DETAILED_MAX = 100; // the details of each secret ID cost one request

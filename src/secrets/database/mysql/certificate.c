@@ -20,7 +20,7 @@ struct mariadb_tls {
 
 #define TLS_FUNCTIONS(X) X(SSL_get_verify_result) X(SSL_get0_peer_certificate) X(X509_check_host) X(X509_check_ip_asc)
 
-/* The functions come from the OpenSSL that libmariadb links, since Coffer may have another. */
+/* The functions are looked up through libmariadb, so one that uses another TLS library gets an error. */
 static struct tls_library {
 #define MEMBER(name) __typeof__(name) *(name);
     TLS_FUNCTIONS(MEMBER)
