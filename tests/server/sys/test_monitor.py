@@ -34,8 +34,8 @@ def test_a_watcher_sees_what_is_logged_from_then_on_though_the_log_leaves_it_out
     with watching(node) as lines, watching(node, log_format="json") as objects, watching(node, log_level="error") as errors:
         node.root.write("sys/loggers", level="error").ok(204)
         node.process.signal(signal.SIGHUP)
-        assert next(lines).endswith(f"[INFO]  server: {SAID}")
-        told = json.loads(next(objects))
+        assert next(line for line in lines if "  core: " not in line).endswith(f"[INFO]  server: {SAID}")  # background jobs log too
+        told = next(entry for entry in map(json.loads, objects) if entry["@module"] != "core")
         assert (told["@level"], told["@module"], told["@message"]) == ("INFO", "server", SAID)
         node.stop()
         assert not any(SAID in line for line in errors)
