@@ -3,7 +3,7 @@
  * client.h — calls to AWS's Query APIs (IAM, STS, EC2): signed, bounded in time and size, repeated where that is right.
  * kms.h calls KMS through the same client.
  *
- * Signing is libcurl's (Signature Version 4). A call that was throttled, or failed on AWS's side or on the way, is
+ * Each call is signed (see signature.h). A call that was throttled, or failed on AWS's side or on the way, is
  * repeated with growing, random pauses, and not before its Retry-After.
  * Protocol: https://docs.aws.amazon.com/IAM/latest/APIReference/
  *
